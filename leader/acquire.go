@@ -17,16 +17,16 @@ type Grant struct {
 	// Token is the fencing token, as [Lease.Token] describes. If a renewal returns another one, the lease was lost in
 	// between.
 	Token uint64
-	// ValidFor is how long the holder may trust the lease, counted from before it asked. It is 0.8 TTL.
+	// ValidFor is how long the holder may trust the lease, counted from just before its request. It is 80% of the TTL.
 	ValidFor time.Duration
 	// HeldBy is the only field that is set if the error wraps [ErrHeld]. It names the other holder, if Raft's leader reports that
 	// name. Its token is zero while the voters are still recording the other holder's grant.
 	HeldBy Holder
 }
 
-// WithSecret returns a holder for [Group.TryAcquire], [Group.Acquire] and [Group.Release] that is shown under a name of up
-// to 100 bytes, but acts only with a secret. Somebody who copies the name from a status can then neither renew the lease
-// nor end it while the holder is still working. The secret should be random, and new after each release.
+// WithSecret returns a holder ID for [Group.TryAcquire], [Group.Acquire] and [Group.Release] that combines a public name of up to
+// 100 bytes with a secret. Somebody who copies the name from a status can then neither renew the lease nor end it while the
+// holder is still working. The secret should be random, and new after each release.
 func WithSecret(name, secret string) string { return wire.WithSecret(name, secret) }
 
 // WithoutSecret returns the name under which a holder is shown, for a server's log.
@@ -43,8 +43,8 @@ func WithoutSecret(holder string) string { return wire.WithoutSecret(holder) }
 // A renewal that comes on schedule waits up to a 25th of the TTL, so that all holders of a member share a few requests.
 //
 // The error is [ErrHeld] if the lease has another holder, and wraps [ErrEvicted] too if this holder was evicted. It wraps
-// [ErrUnavailable] if the group is new or has met another, or if ctx ends before a majority has decided; the lease may then
-// have been granted. The other errors are those of Lead.
+// [ErrUnavailable] if the group is new or has detected a second group, or if ctx ends before a majority has decided; the lease
+// may then have been granted. The other errors are those of Lead.
 func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, error) {
 	return g.TryAcquireFor(ctx, name, holder, 0)
 }
@@ -154,7 +154,7 @@ func (c *client) tryAcquire(ctx context.Context, r wire.Request) (answer, error)
 	return a, unavailable(a.Reason)
 }
 
-// refusalLifetime is how long a refusal explains a wait. By then the answer to the next request is overdue.
+// refusalLifetime is how long a refusal is reported as the reason for waiting. After that, a newer answer is overdue.
 const refusalLifetime = wire.WatchInterval + time.Second
 
 // acquire waits for a grant. It asks again when the leader says that the lease is free, or there is a new leader. It

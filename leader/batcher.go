@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A batcher keeps one batch of requests on its way to the leader, however many callers a member has. Separate requests
-// would queue up before Raft's heartbeats on a slow link, and each election that this caused would repeat them all.
+// A batcher keeps one batch of requests in flight to the leader, however many callers a member has. Separate requests would queue
+// up ahead of Raft's heartbeats on a slow link, and each election that this caused would repeat them all.
 type batcher struct {
 	ctx  context.Context
 	send sendFunc

@@ -20,7 +20,7 @@ const (
 	lastPause  = 800 * time.Millisecond
 )
 
-// watchSpacing is the least time between two requests for the holders that a member's watchers cause.
+// watchSpacing is the minimum interval between the status requests that a member sends for [Group.WatchHolders].
 const watchSpacing = 500 * time.Millisecond
 
 // A client sends requests to Raft's leader, whoever that is at the time.
@@ -93,7 +93,7 @@ func (c *client) sendChanges(leader roster.Peer, requests []wire.Request) ([]wir
 	return replies, err
 }
 
-// An answer is the leader's reply, and the circumstances of the attempt that got it.
+// An answer is a reply, together with the leader that gave it and the time at which the request was sent.
 type answer struct {
 	wire.Reply
 	leader roster.Peer

@@ -19,8 +19,8 @@ type Config struct {
 	// restore it from a backup; a voter that has lost it is replaced automatically. A member without Dir never votes.
 	Dir string
 
-	// Voters are the names of the 1, 3 or 5 members that vote, as in [selkie.Config]. They must have the same list, and
-	// a Dir. They found the group when all of them are present, and no other member ever votes.
+	// Voters are the names of the 1, 3 or 5 members that vote, as in [selkie.Config]. Each of them needs the same list and a Dir.
+	// They create the group when all of them are present, and no other member ever votes.
 	//
 	// If Voters is empty, somebody must call [Group.Found] once. After that, any member with a Dir may replace a voter
 	// that is missing.
@@ -126,7 +126,7 @@ func (t timing) validity() time.Duration { return t.ttl * 8 / 10 }
 
 func (t timing) renewal() time.Duration { return t.ttl / 10 }
 
-// spacing is how long a punctual renewal of TryAcquire may wait for others that can share its request.
+// spacing is how long an on-schedule renewal by TryAcquire may wait to be batched with other renewals.
 func (t timing) spacing() time.Duration { return t.ttl / 25 }
 
 // requestTimeout is how long one request may take. With slower answers a lease could not be kept anyway.

@@ -19,5 +19,5 @@
 // A process can be frozen between checking its lease and acting on it. If that would do harm, send the token with each
 // write, and let the receiver refuse tokens that are smaller than the greatest one it has seen.
 //
-// To spread many keys over all members, where two owners for a moment do no harm, use [selkie.Node.Owners] instead.
+// To spread many work items over all members, where two owners for a moment do no harm, use [selkie.Node.Owners] instead.
 package leader

@@ -26,13 +26,13 @@ func invalid(err error) error { return fmt.Errorf("%w: %w", ErrInvalid, err) }
 
 func unavailable(reason string) error { return fmt.Errorf("%w: %s", ErrUnavailable, reason) }
 
-// errEvictedHeld and errEvictedLost are the errors of an eviction. A program that knows nothing of evictions still stops.
+// errEvictedHeld and errEvictedLost also match ErrHeld and ErrLost, so a program that is unaware of evictions still stops.
 var (
 	errEvictedHeld = alsoIs{ErrEvicted, ErrHeld}
 	errEvictedLost = alsoIs{ErrEvicted, ErrLost}
 )
 
-// An alsoIs is an error that also counts as another one, without having its text.
+// An alsoIs is an error that also matches other in [errors.Is], without including other's message.
 type alsoIs struct {
 	error
 	other error

@@ -7,9 +7,9 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// Evict takes a lease from its present holder, and never lets two holders work at once. The voters refuse the holder's
-// renewals, and the lease ends when the holder releases it or its TTL runs out. That usually takes less than a second. The
-// holder may stand for the lease again.
+// Evict takes a lease from its present holder, and never lets two holders work at once. The voters refuse the holder's renewals,
+// and the lease ends when the holder releases it or its TTL runs out. That usually takes less than a second. The holder may
+// compete for the lease again.
 //
 // Evict returns the holder when its lease has ended, or the zero Holder if the lease was free. The error wraps
 // errors.ErrUnsupported while Raft's leader needs an upgrade. It wraps [ErrUnavailable] if there is no majority, or if ctx
@@ -38,8 +38,8 @@ func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 	return holder, nil
 }
 
-// Yield begins to evict the holder with a token if a contender is waiting for its lease, and does nothing otherwise. It
-// suits a holder that should stop, but is better than none. Repeat it with each renewal, because a contender may come
+// Yield begins to evict the holder with the given token if a contender is waiting for its lease, and does nothing otherwise. It
+// suits a holder that should stop, but only once another can take over. Repeat it with each renewal, because a contender may come
 // later. The errors are the same as for [Group.Evict].
 func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
 	ctx, exit, err := g.enter(ctx)

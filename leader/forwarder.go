@@ -52,7 +52,7 @@ func (f *forwarder) forwardRequest(ctx context.Context, m selkie.Message) {
 	_ = m.Refuse("this voter cannot reach Raft's leader either")
 }
 
-// forwardNotice passes a notice of the leader on to the recent senders. The leader knows only this voter as their origin.
+// forwardNotice relays the leader's "lease is free" notice to recent senders, whom the leader knows only through this voter.
 func (f *forwarder) forwardNotice(ctx context.Context, m selkie.Message) {
 	if m.From != f.roster.View().Leader.Member.ID {
 		return

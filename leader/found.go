@@ -43,7 +43,7 @@ func (g *Group) Found(ctx context.Context, force bool, voters ...selkie.ID) erro
 	return g.founder.found(ctx, force, voters)
 }
 
-// A founder founds groups, on request or from a list of voters.
+// A founder creates a new Raft group, either for [Group.Found] or automatically from [Config.Voters].
 type founder struct {
 	node   *selkie.Node
 	topic  *selkie.Topic
@@ -226,7 +226,7 @@ func listOf(members []selkie.Member) wire.ListID {
 	return wire.NewList(names).ID
 }
 
-// groupsOf returns the peers' present groups and then their replaced groups, up to the limit of a charter.
+// groupsOf returns the peers' present groups and then their replaced groups, at most wire.MaxReplaces in all.
 func groupsOf(peers []roster.Peer) []wire.GroupID {
 	var all, groups []wire.GroupID
 	for _, p := range peers {

@@ -34,7 +34,7 @@ type Group struct {
 	shut, stop    context.CancelCauseFunc
 	stopped       chan struct{} // stopped is closed when all goroutines have ended.
 
-	mu    sync.Mutex     // mu keeps a call from beginning while Close ends open.
+	mu    sync.Mutex     // mu keeps a call from starting while Close cancels the open context.
 	calls sync.WaitGroup // calls counts the running methods and background releases, for which Close waits.
 	leave sync.Once
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A mirror is a member's copy of the holders. It begins with a status, and then follows the changes in the leader's tag
-// for the rest of that leader's term. Any goroutine may call it.
+// A mirror is a member's cache of the lease holders. It is loaded from the leader's status reply, and then follows the changes in
+// the leader's tag for the rest of that leader's term. Any goroutine may call it.
 type mirror struct {
 	mu          sync.Mutex
 	leader      roster.Peer   // leader has sent the status. It is zero while the mirror needs a new status.
-	index       uint64        // holders includes the log up to index.
+	index       uint64        // holders reflects the Raft log up to index.
 	holders     []Holder      // holders is sorted by lease. Callers share the slice, so it is replaced and never changed.
 	invalidated chan struct{} // invalidate closes this channel, which is nil while nobody waits for it.
 }
@@ -79,7 +79,7 @@ func (m *mirror) isLoaded() bool {
 	return m.index != 0
 }
 
-// withChanges returns a new list of holders. It stops growing just beyond the limit, which no honest leader exceeds.
+// withChanges returns a new list of holders. It stops growing just beyond wire.MaxLeases, which no honest leader exceeds.
 func withChanges(holders []Holder, changes []wire.Holder) []Holder {
 	holders = slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool {
 		return slices.ContainsFunc(changes, func(change wire.Holder) bool { return change.Lease == h.Lease })

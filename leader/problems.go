@@ -40,7 +40,7 @@ var graceOf = map[selkie.ProblemKind]time.Duration{
 // also logged when it begins.
 func (g *Group) Problems() []selkie.Problem { return g.diagnosis.problems() }
 
-// A diagnosis explains the tags of the voters to people.
+// A diagnosis derives human-readable problems from the voters' tags.
 type diagnosis struct {
 	roster  *roster.Roster
 	founder *founder
@@ -182,7 +182,7 @@ func (d *diagnosis) whyLeaderless(view *roster.View) string {
 	return "this member knows of no member that may vote" + howToVote
 }
 
-// describeStopped continues a sentence with the members of the group that run but do not vote, if there are any.
+// describeStopped returns a message suffix that lists the members of the group that run but do not vote, if there are any.
 func describeStopped(view *roster.View) string {
 	stopped := view.Active(func(p roster.Peer) bool { return p.Tag.Group == view.Group && !p.TakesPart() })
 	var names []string
@@ -195,7 +195,7 @@ func describeStopped(view *roster.View) string {
 	return ": " + strings.Join(names, ", ")
 }
 
-// missingVoters returns the names of the voters that do not take part. It says so if a voter's member is present.
+// missingVoters returns the names of the voters that are not running, with a reason if the member itself is still active.
 func missingVoters(view *roster.View) (names []string) {
 	for _, seat := range view.Seats {
 		if _, ok := view.Voter(seat.ID); ok {

@@ -61,8 +61,8 @@ func (r *receipts) remove(request wire.Request) {
 	}
 }
 
-// urgency lets only a punctual renewal wait for others. An early one may precede the start of the work, and a late one has
-// no time to spare. Nor has a lease whose TTL is shorter than the one from which the wait is derived.
+// urgency lets only an on-schedule renewal wait to be batched. An early one may be holding up the start of the work, and a late
+// one has no time to spare. A TTL shorter than Config.TTL, which determines the batching delay, is urgent too.
 func (r *receipts) urgency(previous receipt) urgency {
 	age, interval := r.machine.since(previous.sent), previous.timing.renewal()
 	if age >= interval/2 && age <= interval*5/4 && previous.timing.ttl >= r.timing.ttl {

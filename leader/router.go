@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// minSilence is how long a caller must have waited before its giving up counts against a route.
+// minSilence is how long a request must have gone unanswered for its cancellation to count as a route failure.
 const minSilence = time.Second
 
 // A router carries requests to Raft's leader. After a failure it tries the other voters in turn, which forward them, so
@@ -80,7 +80,7 @@ func (r *router) replace(old, next route) {
 	}
 }
 
-// after returns the route to try when one has failed. The direct route follows the last voter.
+// after returns the route to try when one has failed. After the last voter, it wraps around to the direct route.
 func (r *router) after(failed route) route {
 	view, isNext := r.roster.View(), failed.isDirect()
 	for _, seat := range view.Seats {

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	statusTime = 2 * time.Second        // Status waits so long for a majority, which covers an election.
-	pingTime   = 800 * time.Millisecond // Without a majority, Status waits so long for each voter.
+	statusTime = 2 * time.Second        // Status waits this long for a majority, which is enough for an election.
+	pingTime   = 800 * time.Millisecond // Without a majority, Status waits this long for each voter.
 )
 
 // A Status lists the voters and the holders of a group.
 type Status struct {
 	Voters  []Voter  // Voters are sorted by name.
 	Holders []Holder // Holders are sorted by lease.
-	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has met another group.
+	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has detected another group.
 	GrantsIn time.Duration
 	// Tenures has the present holders and up to 64 former ones, oldest first. Raft's leader keeps them in memory, so the
 	// former ones are lost in an election. Tenures is empty if the leader reports no history.
@@ -103,7 +103,7 @@ func (g *Group) askStatus(ctx context.Context) (answer, error) {
 	return g.askStatusWith(ctx, wire.Request{Op: wire.OpStatus}, urgent)
 }
 
-// askStatusWith does not wait if this member has no reason to expect a leader soon.
+// askStatusWith asks the leader for the status. It fails at once if this member does not expect a leader soon.
 func (g *Group) askStatusWith(ctx context.Context, r wire.Request, u urgency) (answer, error) {
 	view := g.roster.View()
 	isHopeless := slices.ContainsFunc(g.Problems(), func(p selkie.Problem) bool { return p.Kind == ProblemNoMajority })
@@ -154,7 +154,7 @@ type Stats struct {
 	Dropped uint64 // Dropped counts messages that were malformed, too large or misdirected, or found a queue full.
 }
 
-// Stats returns this member's figures. It does not wait.
+// Stats returns this member's statistics. It does not block.
 func (g *Group) Stats() Stats {
 	view, report := g.roster.View(), g.report()
 	return Stats{

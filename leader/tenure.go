@@ -12,7 +12,7 @@ type Tenure struct {
 	Holder Holder
 	From   time.Time
 	Until  time.Time // Until is zero while the lease is held.
-	// BeganEarlier says that From is the election of Raft's leader, and that the lease was granted at some time before it.
+	// BeganEarlier means that the lease was granted before Raft's leader was elected. From is then the time of the election.
 	BeganEarlier bool
 	// Expired says that the lease ended without a release, because its holder failed or was evicted.
 	Expired bool

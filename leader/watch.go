@@ -28,13 +28,13 @@ func (g *Group) HolderOf(ctx context.Context, name string) (Holder, error) {
 }
 
 // WatchHolders returns the holders of the named leases, or of all if no name is given: first the present ones, and then the whole
-// list again whenever it has changed. The list is sorted by lease and lacks the leases that are free. It is a hint, as the
-// answer of [Group.HolderOf] is. A slow loop skips to the latest list.
+// list again whenever it has changed. The list is sorted by lease and lacks the leases that are free. It is a hint, as the answer
+// of [Group.HolderOf] is. A slow consumer skips to the latest list.
 //
-// While the holders are unknown, the sequence has an error instead, once for each reason, and then goes on. The error wraps
-// [ErrUnavailable] if there is no majority, and errors.ErrUnsupported while Raft's leader needs an upgrade. An election of
-// less than two seconds causes none. The sequence ends with ctx, when the group is closed, and after an [ErrInvalid] for a
-// wrong name.
+// While the holders are unknown, the sequence yields an error instead, once for each reason, and then goes on. The error wraps
+// [ErrUnavailable] if there is no majority, and errors.ErrUnsupported while Raft's leader needs an upgrade. An election of less
+// than two seconds causes no error. The sequence ends with ctx, when the group is closed, and after an [ErrInvalid] for an
+// invalid name.
 //
 // The voters publish each change once, however many members watch.
 func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]Holder, error] {

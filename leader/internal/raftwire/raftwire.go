@@ -68,7 +68,7 @@ func DecodeSnapshot(data []byte) (*pb.Snapshot, error) {
 	return snapshot, proto.Unmarshal(data, snapshot)
 }
 
-// DecodeConfChange returns the change of the configuration in an entry of the log.
+// DecodeConfChange decodes the configuration change in a Raft log entry.
 func DecodeConfChange(data []byte) (*pb.ConfChangeV2, error) {
 	if n := count(values(data, confChangeChanges)); n > wire.MaxSeats {
 		return nil, fmt.Errorf("a change of the voters may have %d steps, not %d", wire.MaxSeats, n)

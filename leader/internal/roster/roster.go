@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A Peer is a member with a directory. It may be this one.
+// A Peer is a member that has a Raft directory, and so may vote. It may be the local member.
 type Peer struct {
 	Member selkie.Member
 	Tag    wire.Tag
@@ -29,7 +29,7 @@ func NameOf(m selkie.Member) string {
 // TakesPart reports whether the peer is an active member whose voter runs.
 func (p Peer) TakesPart() bool { return p.Member.State.Active() && p.Tag.State != wire.Stopped }
 
-// A Roster turns the events of a node into views. Its methods may be called from any goroutine.
+// A Roster builds a [View] of the peers from membership events. Its methods may be called from any goroutine.
 type Roster struct {
 	mu      sync.Mutex
 	peers   map[netip.AddrPort]Peer

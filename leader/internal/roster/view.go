@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A View is what the tags said at one moment. It never changes.
+// A View is an immutable snapshot of what the peers' tags say about their Raft groups.
 type View struct {
 	// Peers are sorted by name, and include members that are down or have left.
 	Peers []Peer
@@ -96,7 +96,7 @@ func (v *View) chooseGroup() {
 // HasLeader reports whether Leader is set.
 func (v *View) HasLeader() bool { return v.Leader.Tag.Term != 0 }
 
-// Voter returns the peer that takes part under an identity.
+// Voter returns the active, running peer with the given voter ID.
 func (v *View) Voter(id wire.VoterID) (Peer, bool) {
 	p, ok := v.voters[id]
 	return p, ok
@@ -129,12 +129,12 @@ func (v *View) InGroup(group wire.GroupID) []Peer {
 	return v.Active(func(p Peer) bool { return p.TakesPart() && p.Tag.Group == group })
 }
 
-// IsSeated reports whether Seats has a voter.
+// IsSeated reports whether id is one of the group's voters, as listed in Seats.
 func (v *View) IsSeated(id wire.VoterID) bool {
 	return slices.ContainsFunc(v.Seats, func(s wire.Seat) bool { return s.ID == id })
 }
 
-// HaveAllLevel reports whether all voters and spares are known to have at least the given level.
+// HaveAllLevel reports whether all voters and standby voters are known to support the given feature level.
 func (v *View) HaveAllLevel(level wire.Level) bool {
 	for _, seat := range v.Seats {
 		if !slices.ContainsFunc(v.Peers, func(p Peer) bool { return p.Tag.ID == seat.ID && p.Tag.Level >= level }) {

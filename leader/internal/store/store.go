@@ -1,9 +1,9 @@
 // Package store keeps a voter's identity and Raft's state in a directory.
 //
-// The directory has one bbolt file. Its bucket "state" has the keys "version", "identity", "hard" and "snapshot", and
-// its bucket "log" has the entries after the snapshot, under their big-endian index. The version is a decimal number,
-// the identity is JSON, and the other values are Raft's protocol buffers. Each value is followed by a CRC-32C of its key
-// and itself, because bbolt does not check its data.
+// The directory has one bbolt file. Its bucket "state" has the keys "version", "identity", "hard" and "snapshot", and its bucket
+// "log" has the entries after the snapshot, under their big-endian index. The version is a decimal number, the identity is JSON,
+// and the other values are Raft's protocol buffers. Each value is followed by a CRC-32C of the key and the value, because bbolt
+// does not check its data.
 package store
 
 import (
@@ -50,9 +50,9 @@ type identityOutline struct {
 
 func (o identityOutline) Check() error { return o.Replaces.AtMost(wire.MaxReplaces, "replaced groups") }
 
-// A Disk lets the caller observe and disturb the writes.
+// A Disk lets the caller observe writes and inject failures.
 type Disk struct {
-	// BeforeWrite is called before each write, which fails with its error.
+	// BeforeWrite is called before each write. If it returns an error, the write fails with that error.
 	BeforeWrite func() error
 	// NoSync leaves out fsync. It is for tests in virtual time, which write thousands of times a second.
 	NoSync bool
@@ -81,7 +81,7 @@ func Open(dir string, disk Disk) (*Store, error) {
 	return s, nil
 }
 
-// Peek returns the identity in a copy of a directory, or zero if that cannot be read.
+// Peek reads a directory's identity from a temporary copy of its database. It returns zero on failure.
 func Peek(dir string) Identity {
 	temp, err := os.MkdirTemp("", "selkie-voter")
 	if err != nil {
@@ -156,8 +156,8 @@ func (s *Store) Reset(id Identity, first *pb.Snapshot) error {
 	return s.remember(hard, first, nil)
 }
 
-// Save stores what a Ready asks for. The commit index is written only with a new term, vote, snapshot or change of the
-// voters. It shares its pages with the snapshot, which every renewal would otherwise write again.
+// Save stores the state in rd. The commit index is written only with a new term, vote, snapshot or change of the voters. The
+// index shares bbolt pages with the snapshot, which every renewal would otherwise write again.
 func (s *Store) Save(rd raft.Ready) error {
 	hard, hasSnapshot := s.hard, !raft.IsEmptySnap(rd.Snapshot)
 	if !raft.IsEmptyHardState(rd.HardState) {
@@ -223,7 +223,7 @@ func (s *Store) write(change func(writer) error) error {
 	return s.guard(func() error { return update(s.db, change) })
 }
 
-// guard turns the panics and memory faults with which bbolt meets a damaged file into an error.
+// guard turns the panics and memory faults that a damaged file causes in bbolt into an error.
 func (s *Store) guard(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

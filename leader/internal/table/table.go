@@ -1,10 +1,10 @@
 // Package table is the state that Raft replicates: the leases and the names of the voters.
 //
-// The result of a command depends only on the commands before it, so all voters have the same table. The one
-// exception is the time at which a voter saw each renewal. It decides only when the leader proposes an expiry.
+// The result of a command depends only on the commands before it, so all voters have the same table. The one exception is the
+// time at which a voter saw each renewal. That time affects only when the leader proposes an expiry.
 //
-// The commands, their fields and their results are those of release 0.4. Its voters ignore what they do not know, so
-// no result may depend on a later field.
+// The commands, their fields and their results must match release 0.4. Voters running 0.4 ignore unknown fields, so no result may
+// depend on a field that was added later.
 package table
 
 import (
@@ -23,7 +23,7 @@ type Op string
 
 // The commands.
 const (
-	OpOpen    Op = "open" // OpOpen ends the wait of a new group, and sets the base of its tokens.
+	OpOpen    Op = "open" // OpOpen lets a new group start granting leases, and sets the base of its fencing tokens.
 	OpAcquire Op = "acquire"
 	OpRenew   Op = "renew"
 	OpRelease Op = "release"
@@ -182,7 +182,7 @@ func (t *Table) HolderOf(name string) string {
 	return ""
 }
 
-// IsOpen reports whether the wait of a new group has ended.
+// IsOpen reports whether the group has finished its initial waiting period, during which it grants no leases.
 func (t *Table) IsOpen() bool { return t.state.Base != 0 }
 
 // Len returns the number of leases.
@@ -205,7 +205,7 @@ func (t *Table) Timing(token uint64) (Timing, bool) {
 	return Timing{Lease: l.name, Holder: l.HolderTTL, Logged: l.TTL}, true
 }
 
-// Expiries returns a command for each lease that has run out by the log, or by the time of its latest renewal in memory.
+// Expiries returns an OpExpire for each lease that has expired, judged by the log or by its latest in-memory renewal.
 func (t *Table) Expiries(now time.Time, renewedAt func(token uint64) time.Time) iter.Seq[Command] {
 	return func(yield func(Command) bool) {
 		for name, l := range t.state.Leases {
@@ -235,7 +235,7 @@ func (t *Table) Describe(name string) wire.Holder {
 	return wire.Holder{Lease: name, Name: wire.WithoutSecret(l.Holder), Member: l.Member, Token: l.Token}
 }
 
-// Seats returns the seats whose identity is in ids, sorted by name.
+// Seats returns the voters and learners whose ID is in ids, sorted by name.
 func (t *Table) Seats(ids []uint64) []wire.Seat {
 	var seats []wire.Seat
 	for _, seat := range t.state.Seats {

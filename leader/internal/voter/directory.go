@@ -17,7 +17,7 @@ import (
 
 const (
 	reopenAfter = 5 * time.Second
-	// retirementShown is how long a retirement is reported, so that people and alerts can notice it.
+	// retirementShown is how long a discarded Raft database is reported, so that people and alerts can notice it.
 	retirementShown = 10 * time.Minute
 	// Writes that take longer than slowWrite endanger elections and renewals. They are reported for slownessShown.
 	slowWrite     = 400 * time.Millisecond
@@ -40,7 +40,7 @@ func isMisconfigured(err error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// A directory opens the store, and decides what follows when it fails.
+// A directory opens the store, and decides whether to reopen or discard it after a failure.
 type directory struct {
 	path        string
 	name        string // name is the name of this member.
@@ -107,8 +107,8 @@ func (d *directory) close() {
 	}
 }
 
-// fail records why the directory was closed. After an error of the disk the directory still has every promise that the
-// voter made, so it is opened again later. If it may lack some, it is retired, and the member becomes a new voter.
+// fail records why the directory was closed. After an I/O error it still holds every vote and acknowledged entry, so it is
+// reopened later. If it may have lost some, its file is set aside, and the member gets a new voter ID.
 func (d *directory) fail(err error, isUntrusted bool) {
 	now := time.Now()
 	if isUntrusted {

@@ -20,7 +20,7 @@ func (s *service) evict(lease string, token uint64) {
 	s.log.Info("a holder is evicted", "lease", lease, "holder", holder.Name, "member", holder.Member, "token", token)
 }
 
-// yieldTime is how long a holder's offer to give way stands.
+// yieldTime is how long after an OpYield a waiting contender may evict the holder.
 const yieldTime = time.Second
 
 // yield lets the next waiting contender evict a holder. Known contenders must ask again, because they may have died.

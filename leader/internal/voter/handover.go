@@ -13,10 +13,10 @@ import (
 
 // This file passes the duties of a voter on to other members, when it closes or its disk is slow (rules G8 and G12).
 
-// stalledAfter is how long a closing voter waits for the next change of the voters. That covers an election.
+// stalledAfter is how long a closing voter waits for the next change of the voters. It is long enough for an election.
 const stalledAfter = 5 * time.Second
 
-// Leave hands over Raft's leadership and, if there is a spare, the vote. It returns when that is done, when it has
+// Leave hands over Raft's leadership and, if another member can take it, the vote. It returns when that is done, when it has
 // stalled, or when ctx ends. It may be called once, from any goroutine.
 func (v *Voter) Leave(ctx context.Context) {
 	close(v.leaving)

@@ -55,7 +55,7 @@ func (v *Voter) receiveBatches(ctx context.Context) {
 	}
 }
 
-// receiveRequests waits while the voter is busy, which makes the node slow the senders down.
+// receiveRequests blocks while the voter is busy, so that the node applies backpressure to the senders.
 func (v *Voter) receiveRequests(ctx context.Context) {
 	for m := range v.cfg.Node.Topic(wire.RequestTopic).Receive(ctx) {
 		requests, err := requestsIn(m)

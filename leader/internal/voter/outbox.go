@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	batchBytes = 64 << 10 // A batch takes no further message once it has so many bytes.
-	laneLength = 16       // So many batches may wait for one member.
-	// A batch is given up after sendTimeout, plus the time that it takes at slowestRate bytes per second.
+	batchBytes = 64 << 10 // A batch is full once it reaches this many bytes.
+	laneLength = 16       // This limits the batches queued for one member.
+	// Sending a batch times out after sendTimeout plus its transfer time at slowestRate bytes per second.
 	sendTimeout = time.Second
 	slowestRate = 16 << 10
 )
 
-// A batch is the payload of the Raft topic: the group as eight big-endian bytes, and then one or more messages for the
-// same voter, each after its length as a varint.
+// A batch is the payload of the Raft topic: the group ID as eight big-endian bytes, and then one or more messages for the same
+// voter, each prefixed with its length as a varint.
 type batch struct {
 	group    wire.GroupID
 	messages []*pb.Message

@@ -52,7 +52,7 @@ func (s *service) isEnding(lease string) bool {
 	return s.expiring[lease] || s.releasing[claim{lease, s.table.HolderOf(lease)}] > 0
 }
 
-// lengthen raises a lease's TTL in the log to the horizon, if an older voter prevented that at the time of the grant.
+// lengthen raises a lease's TTL in the log to Config.Horizon, if a voter on an old release prevented that at grant time.
 func (s *service) lengthen(token uint64) {
 	timing, exists := s.table.Timing(token)
 	_, isGranting := s.granting[timing.Lease]
@@ -68,7 +68,7 @@ func (s *service) lengthen(token uint64) {
 // An instant is a reading of both clocks, because the monotonic one may stop while the machine is suspended.
 type instant struct{ monotonic, wall time.Time }
 
-// A memory is what a leader knows about renewals beyond the log.
+// A memory tracks the renewals that the leader has accepted without writing them to the Raft log.
 type memory struct {
 	table *table.Table
 	cfg   Config
@@ -77,7 +77,7 @@ type memory struct {
 	renewed map[uint64]time.Time // renewed has the arrival of each token's latest renewal.
 	logged  map[uint64]instant   // logged is when each token's latest entry was proposed. No voter applied it earlier.
 
-	areAllAble   bool    // Every possible leader knows G14. That keeps takeovers fast, and safety does not depend on it.
+	areAllAble   bool    // All possible leaders renew in memory (G14). This matters for fast takeovers, not safety.
 	checkpointAt instant // checkpointAt is when the pending checkpoint was proposed, or zero if none is pending.
 }
 
@@ -102,7 +102,7 @@ func (m *memory) grant(lease, holder, member string, ttl time.Duration) table.Co
 
 func (m *memory) noteRenewal(token uint64) { m.renewed[token] = m.cfg.Now() }
 
-// renewedAt returns the latest time from which the holder of a token may be counting.
+// renewedAt returns the latest time from which the holder of a token may be counting its TTL.
 func (m *memory) renewedAt(token uint64) time.Time {
 	if at, ok := m.renewed[token]; ok {
 		return at
@@ -110,7 +110,7 @@ func (m *memory) renewedAt(token uint64) time.Time {
 	return m.began
 }
 
-// isCovered reports whether the log keeps a lease for its holder's TTL from now, whichever voter leads next.
+// isCovered reports whether the logged TTL lasts at least one holder's TTL from now, so that any next leader honours the lease.
 func (m *memory) isCovered(token uint64, timing table.Timing) bool {
 	logged, ok := m.logged[token]
 	return ok && m.since(logged)+timing.Holder < timing.Logged/4*3

@@ -48,7 +48,7 @@ type replica struct {
 	servedTerm uint64
 }
 
-// foundingSnapshot returns the beginning of a new group's log, or nil if there are no seats.
+// foundingSnapshot returns the initial snapshot of a new group, or nil if seats lists no voters.
 func foundingSnapshot(seats []wire.Seat) *pb.Snapshot {
 	if len(seats) == 0 {
 		return nil
@@ -104,7 +104,7 @@ func (r *replica) epoch() uint64 {
 	return r.table.Epoch()
 }
 
-// abandon answers the requests that wait. The replica may be nil.
+// abandon stops serving as leader, and tells the senders of pending requests to retry. The replica may be nil.
 func (r *replica) abandon() {
 	if r.leads() {
 		r.service.abandon()
@@ -163,7 +163,7 @@ func (r *replica) step(m *pb.Message) error {
 	return nil
 }
 
-// checkLeadership ends the service as soon as Raft has stepped down.
+// checkLeadership stops serving lease requests as soon as Raft has stepped down.
 func (r *replica) checkLeadership() {
 	if status := r.raft.BasicStatus(); status.RaftState != raft.StateLeader || status.GetTerm() != r.servedTerm {
 		r.abandon()
@@ -210,7 +210,7 @@ func (r *replica) notify(to selkie.ID, leases []string) {
 	r.outbox.sendOnce(r.cfg.Node.Topic(wire.NoticeTopic).Send, to, wire.Encode(leases))
 }
 
-// isFromLeader reports whether only a leader sends such a message. Its term and vote were on its disk before it won.
+// isFromLeader reports whether only a leader sends such a message. A leader saved its term and vote before its election.
 func isFromLeader(m *pb.Message) bool {
 	kind := m.GetType()
 	return kind == pb.MsgApp || kind == pb.MsgSnap || kind == pb.MsgHeartbeat || kind == pb.MsgTimeoutNow

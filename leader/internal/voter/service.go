@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxPending = 2 * wire.MaxLeases // So many requests may wait for a majority.
+	maxPending = 2 * wire.MaxLeases // This limits the requests that wait for a majority.
 	// maxBase keeps the tokens of 2^48 log entries below 2^53, whatever the wall clock says.
 	maxBase = 1<<53 - 1<<48
 )
@@ -146,7 +146,7 @@ func (s *service) submit(r request, c table.Command) bool {
 
 func (s *service) propose(c table.Command) bool { return s.raft.Propose(wire.Encode(c)) == nil }
 
-// applied passes on the result of the command at a log index, given who had its lease before.
+// applied handles the result of the command at a log index. before is the lease's holder prior to the command.
 func (s *service) applied(c table.Command, index uint64, before wire.Holder, reply wire.Reply) {
 	r, isPending := s.pending[c.Serial]
 	s.memory.applied(c, reply.Token, r.proposed)
@@ -181,8 +181,8 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 	s.wake(c.Lease)
 }
 
-// answerReads answers the requests without a write that a majority has confirmed. The leader applies entries as soon as
-// they are committed, so its table has everything that any holder has been told.
+// answerReads answers the requests whose ReadIndex a majority has confirmed. The leader applies entries as soon as they are
+// committed, so its table has everything that any holder has been told.
 func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status) {
 	describe := sync.OnceValue(func() wire.Status {
 		described := status()
@@ -214,7 +214,7 @@ func (s *service) describe(tag *wire.Tag) {
 	_, tag.Pause = s.gate.wait(s.table.IsOpen())
 }
 
-// wake tells the members that wait for a lease if it can be granted.
+// wake notifies the members that are waiting for a lease, provided that it can be granted now.
 func (s *service) wake(lease string) {
 	if s.table.HolderOf(lease) != "" || s.granting[lease].Holder != "" {
 		return

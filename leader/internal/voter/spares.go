@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// spares decides which member may take which seat.
+// spares decides which spare, a member that may vote but does not yet, can replace which voter.
 type spares struct {
 	list     wire.List
 	group    wire.GroupID
@@ -17,8 +17,8 @@ type spares struct {
 	isVacant func(wire.VoterID) bool // isVacant reports whether a voter should be replaced.
 }
 
-// choose returns the best spare for which there is a seat. It prefers a zone in which no remaining voter is, and takes
-// the spare with the identity to avoid only if there is no other.
+// choose returns the best spare that can become a voter. It prefers a zone that has no remaining voter, and picks the spare whose
+// ID is avoid only as a last resort.
 func (s spares) choose(avoid wire.VoterID) (best roster.Peer, ok bool) {
 	var zones []string
 	for _, seat := range s.seats {
@@ -57,7 +57,7 @@ func (s spares) seatFor(peer roster.Peer) (wire.Seat, bool) {
 	if len(s.list.Names) == 0 {
 		return s.find(func(seat wire.Seat) bool { return s.isVacant(seat.ID) })
 	}
-	// Votes stay with the listed names, one each. Otherwise those names could found a second group once they are empty.
+	// Only listed names get a vote, one each. Otherwise the listed members could found a second group after losing their data.
 	if !slices.Contains(s.list.Names, name) || len(s.view.Named(name)) > 1 {
 		return wire.Seat{}, false
 	}

@@ -19,8 +19,8 @@ import (
 // that was frozen does not blame the others.
 const replaceTicks = int(10 * time.Second / tickInterval)
 
-// A succession replaces voters during one term of Raft's leader. It adds a spare as a learner, waits until that has
-// caught up, and then swaps it for the voter in one joint change, so the group never shrinks.
+// A succession replaces voters during one term of Raft's leader. It adds the replacement as a learner, waits until it has caught
+// up, and then swaps it for the voter in one joint change, so the group never shrinks.
 type succession struct {
 	raft *raft.RawNode
 	self store.Identity
@@ -55,7 +55,7 @@ func (s *succession) tick(view *roster.View, conf *pb.ConfState, seats []wire.Se
 	pool := spares{list: s.list, group: s.self.Group, seats: seats, view: view}
 	pool.isVacant = func(id wire.VoterID) bool {
 		peer, isPresent := view.Voter(id)
-		// A member that is back without its directory has nothing to wait for, and a rollout may wipe the next one soon.
+		// Replace a voter at once if it came back without its data: waiting cannot help, and a rollout may soon wipe the next.
 		isWiped := !isPresent && slices.ContainsFunc(seats, func(seat wire.Seat) bool {
 			return seat.ID == id && slices.ContainsFunc(view.Named(seat.Name), roster.Peer.TakesPart)
 		})

@@ -5,15 +5,15 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// A tieBreaker shortens the wait after a split vote. Raft would take a second election timeout, which holders may not
-// outlast. Only a refused vote starts the wait, so slow answers cause no further campaigns.
+// A tieBreaker shortens the wait after a split vote. Raft would take a second election timeout, during which leases could expire.
+// Only a refused vote starts the wait, so slow answers cause no further campaigns.
 type tieBreaker struct {
 	rivalTerm uint64 // rivalTerm is the latest term in which a voter with a higher identity was a candidate.
 	rival     uint64
 	ticksLeft int
 }
 
-// observe looks for a rival that has refused its vote. That takes a round trip, so the other votes are due by then.
+// observe starts the wait when a rival candidate rejects our vote request. By then the other votes should have arrived.
 func (t *tieBreaker) observe(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgVote && m.GetFrom() > m.GetTo():

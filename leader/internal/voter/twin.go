@@ -17,8 +17,8 @@ type twin struct {
 	at selkie.ID
 }
 
-// askTwin asks a member whose tag has our identity whether that is true. The tag is no proof, because it may be that of
-// our own predecessor at another address.
+// askTwin asks a member that advertises our voter ID to confirm the ID. Its tag is no proof, because the tag may be left over
+// from our own previous process at another address.
 func (v *Voter) askTwin(ctx context.Context, view *roster.View) {
 	id := v.directory.identity.ID
 	twins := view.Active(func(p roster.Peer) bool { return p.Tag.ID == id && p.TakesPart() && !p.Member.Self })
@@ -43,7 +43,8 @@ func (v *Voter) hearTwin(t twin) error {
 	return v.checkTwin(t)
 }
 
-// checkTwin retires the voter if the twin has its identity. Both retire, because either may lack the other's promises.
+// checkTwin returns errCopied if the twin has our voter ID. Both then discard their Raft state, because either may lack votes or
+// entries that the other has acknowledged.
 func (v *Voter) checkTwin(t twin) error {
 	if t.id == 0 || t.id != v.directory.identity.ID {
 		return nil

@@ -1,7 +1,8 @@
 // Package voter runs Raft on a member with a directory, and answers requests for leases while that member leads.
 //
-// One goroutine, Run, owns all state. A Voter looks after the directory and the tag. While it belongs to a group it has
-// a replica, which drives Raft, and while that replica leads it has a service and a succession.
+// One goroutine, Run, owns all state. A Voter looks after the directory and the tag. While it belongs to a group it has a
+// replica, which drives Raft, and while that replica leads it has a service, which answers lease requests, and a succession,
+// which replaces missing voters.
 package voter
 
 import (
@@ -22,7 +23,7 @@ import (
 const (
 	tickInterval = 100 * time.Millisecond
 	stuckAfter   = 3 * time.Second
-	// queueSize is how many batches of Raft's messages, and how many of requests, may wait for the voter.
+	// queueSize is the capacity, in batches, of each of the voter's queues: one for Raft messages and one for requests.
 	queueSize = 256
 )
 
@@ -50,7 +51,7 @@ type Report struct {
 	Trouble string
 }
 
-// A Voter is a member's part in Raft. It may also be a spare, which has no vote yet.
+// A Voter runs Raft on one member. It may be a spare, which has no vote yet.
 type Voter struct {
 	cfg       Config
 	directory directory
@@ -229,7 +230,7 @@ func (v *Voter) open() error {
 	return v.resume()
 }
 
-// join leaves the present group, if there is one, for another. Without seats the log is empty until the leader fills it.
+// join leaves the present group, if there is one, for another. If seats is empty, so is the log until the leader fills it.
 func (v *Voter) join(group wire.GroupID, replaces []wire.GroupID, seats []wire.Seat) error {
 	v.replica.abandon()
 	v.replica = nil

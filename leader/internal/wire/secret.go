@@ -10,13 +10,13 @@ import (
 // they compare the name. Only the part before it is ever shown.
 const (
 	secretMark   = " secret="
-	secretLength = 20 // So many characters of base32 hold 100 bits.
+	secretLength = 20 // 20 base32 characters hold 100 bits.
 
-	// MaxNameWithSecret is the most bytes in the name of a holder that has a secret.
+	// MaxNameWithSecret is the maximum length, in bytes, of the name of a holder that has a secret.
 	MaxNameWithSecret = MaxName - len(secretMark) - secretLength
 )
 
-// WithSecret returns the holder that has a name and a secret.
+// WithSecret returns a holder ID that consists of name followed by a hash of secret.
 func WithSecret(name, secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return name + secretMark + base32.StdEncoding.EncodeToString(sum[:])[:secretLength]

@@ -15,7 +15,7 @@ const TagKey = "selkie.leader"
 // maxID keeps identities exact in programs that read JSON numbers as floats.
 const maxID = 1<<53 - 1
 
-// A VoterID identifies a directory, and with it a participant in Raft. Zero means none.
+// A VoterID identifies a Raft participant, and is stored in its data directory. Zero means none.
 type VoterID uint64
 
 // NewVoterID returns a random identity.
@@ -24,7 +24,7 @@ func NewVoterID() VoterID { return 1 + rand.N[VoterID](maxID) }
 // A GroupID identifies a Raft group. Zero means none.
 type GroupID uint64
 
-// A ListID stands for a configured list of voters. Zero means that there is no list.
+// A ListID is the hash of a configured list of voters. Zero means that there is no list.
 type ListID uint64
 
 // A List has the sorted names of the only members that may vote. If it is empty, any member with a directory may.
@@ -47,7 +47,7 @@ func hash(v any) uint64 {
 	return 1 + binary.BigEndian.Uint64(sum[:])%maxID
 }
 
-// A State says whether a member with a directory takes part in Raft.
+// A State says whether a member that may vote is currently taking part in Raft.
 type State string
 
 // The states of a member.
@@ -57,8 +57,8 @@ const (
 	Stopped State = "stopped" // The voter was closed, or cannot use its directory.
 )
 
-// A Tag is what a member with a directory tells all others. Tags only help members to find each other, and no lease
-// depends on their being current.
+// A Tag is what a member that may vote gossips to all others. Tags only help members to find each other, and no lease depends on
+// their being current.
 type Tag struct {
 	ID       VoterID   `json:"id,omitzero"`
 	State    State     `json:"state,omitzero"`
@@ -81,8 +81,8 @@ type Tag struct {
 	Changes Changes `json:"changes,omitzero"`
 }
 
-// A Level says what a leader can do. All levels write the same commands into the log, so that voters of any release
-// have the same table.
+// A Level says which features a voter's release supports. All levels write the same commands into the log, so that voters of any
+// release have the same table.
 type Level uint8
 
 // LevelEviction is the level of a leader that evicts holders, hides their secrets and publishes Changes. Leaders of
@@ -96,7 +96,7 @@ const LevelMemory Level = 2
 // A Pause says why a group grants and renews nothing. It is empty while the group works normally.
 type Pause string
 
-// A group pauses while it is new, and after it has met another group.
+// A group pauses while it is new, and after it has detected another group in the cluster.
 const (
 	PauseNew Pause = "new"
 	PauseMet Pause = "met"
@@ -113,7 +113,7 @@ func (p Pause) Reason() string {
 // MaxChanges limits the holders in Changes.
 const MaxChanges = 32
 
-// Changes bring a list of holders up to the log index Index, if the list is at least as recent as Since.
+// Changes is a delta that updates a list of holders to log index Index. The list must be at least as recent as index Since.
 type Changes struct {
 	Since uint64 `json:"since,omitzero"`
 	Index uint64 `json:"index,omitzero"`
@@ -166,7 +166,7 @@ func (c Charter) Check() error {
 	return nil
 }
 
-// CheckSize returns an error unless a group may be founded with so many voters.
+// CheckSize returns an error unless a group may be founded with the given number of voters.
 func CheckSize(voters int) error {
 	if voters == 2 {
 		return errors.New("a group needs 1, 3 or 5 voters, not 2, because it would stop if either failed: add a third member that only votes, or choose one voter")

@@ -46,7 +46,7 @@ const (
 	OpYield   Op = "yield" // OpYield evicts the holder only if a contender waits for Lease. It needs LevelMemory.
 )
 
-// The requests for any member with a directory.
+// The requests that any member with a Raft directory answers, even if it is not the leader.
 const (
 	OpDescribe Op = "describe" // OpDescribe asks for the current Tag, which gossip may not have spread yet.
 	OpFound    Op = "found"    // OpFound makes the receiver a voter of the new group in Charter.
@@ -162,7 +162,7 @@ type Reply struct {
 	Tag    Tag      `json:"tag,omitzero"`   // Tag answers OpDescribe.
 	Status Status   `json:"status,omitzero"`
 
-	// Holder has the lease. It comes with Held, and with an OpEvict or OpRelease whose eviction is under way.
+	// Holder is the lease's current holder. It is set with Held, and with an OpEvict or OpRelease whose eviction is under way.
 	Holder Holder `json:"holder,omitzero"`
 	// Evicted are the sender's tokens that were refused because of an eviction. With OpRenew, they are also in Lost.
 	Evicted []uint64 `json:"evicted,omitzero"`
@@ -175,15 +175,15 @@ type Status struct {
 	Silent   []VoterID     `json:"silent,omitzero"` // Silent has the voters that the leader has not heard lately.
 	Holders  []Holder      `json:"holders,omitzero"`
 	GrantsIn time.Duration `json:"grants_in,omitzero"`
-	Index    uint64        `json:"index,omitzero"` // Holders includes the log up to Index.
+	Index    uint64        `json:"index,omitzero"` // Holders reflects the Raft log up to Index.
 	History  History       `json:"history,omitzero"`
 }
 
 // MaxEnded limits the length of History.Ended.
 const MaxEnded = 64
 
-// A History says what the leader has seen since its election. A leader of release 0.4 sends none. All times count back
-// from the answer, and a grant before the election has the age Span.
+// A History says what the leader has seen since its election. A leader of release 0.4 sends none. All durations are ages at the
+// time of the reply, and a grant before the election has the age Span.
 type History struct {
 	Span  time.Duration   `json:"span"`
 	Ages  []time.Duration `json:"ages,omitzero"` // Ages has an element for each holder in the status.

@@ -17,7 +17,7 @@ func (v *validator) admin(_ context.Context, p *plan) error {
 	if err := v.adminEndpoint(p); err != nil {
 		return v.set.blameAdminVariable(err)
 	}
-	// The variable may be meant for the commands of the same shell.
+	// Do not warn about the environment variable, which may be meant for CLI commands in the same shell.
 	if v.set.tokenFile != "" && p.admin.Network != "tcp" && !v.set.isFromEnvironment("admin-token-file") {
 		v.warn(v.set.called("admin-token-file") + " has no effect without --admin http://host:port")
 	}

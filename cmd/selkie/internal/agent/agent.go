@@ -34,7 +34,7 @@ type agent struct {
 
 	flags   layer     // of the command line
 	set     *settings // at the start
-	started *plan     // started is the plan that was made from set.
+	started *plan     // started holds the validated settings from startup.
 
 	keySource keySource
 
@@ -65,7 +65,7 @@ type agent struct {
 	leases         leaseService
 
 	reloading sync.Mutex // reloading is also held for changes of the key file, which a reload must not undo.
-	now       *plan      // now is the plan in force.
+	now       *plan      // now holds the validated settings that are currently in effect.
 
 	warned    atomic.Pointer[warnings] // warned has the warnings of the start or the latest reload.
 	reloadErr atomic.Pointer[error]    // reloadErr is the result of the latest reload.
@@ -216,7 +216,7 @@ func (g *agent) prepareServices(cfg *selkie.Config) error {
 	return nil
 }
 
-// startServices hands the services to the node that has started, and begins the answers of DNS.
+// startServices announces the services through the running node, sets up draining, and starts answering DNS queries.
 func (g *agent) startServices() {
 	g.announcer.attach(g.node)
 	if err := removeHandover(g.set.dataDir); err != nil {

@@ -16,12 +16,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An offerer is what an announcer needs of a node.
+// An offerer is the subset of a node's methods that an announcer uses.
 type offerer interface {
 	SetServices([]selkie.Service) error
 }
 
-// An announcer gives the node the configured, registered and leased services, with their drains. Any goroutine may call it.
+// An announcer publishes the configured, registered and leased services, and marks drained ones. It is safe for concurrent use.
 type announcer struct {
 	log *slog.Logger
 
@@ -35,7 +35,8 @@ type announcer struct {
 	isPartial bool // Some services did not fit into the tags.
 }
 
-// A source is where services come from. For an instance in several sources, the first source counts, plus any lease's token.
+// A source is where services come from. If several sources have the same instance, the first wins, but the instance still gets
+// the fencing token of its lease.
 type source int
 
 const (
@@ -171,8 +172,7 @@ func (a *announcer) services() []selkie.Service {
 	return a.merged()
 }
 
-// unseen describes what the tags of the member do not show: drains of services without an instance, and that services
-// did not fit.
+// unseen returns warnings that the member's tags cannot show: a drained service has no instance, or the tags are full.
 func (a *announcer) unseen() (all []api.Warning) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -187,14 +187,14 @@ func (a *announcer) unseen() (all []api.Warning) {
 	return all
 }
 
-// servicesOf returns the services of a source without their drains.
+// servicesOf returns the services of a source without marking the drained ones.
 func (a *announcer) servicesOf(from source) []selkie.Service {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.sources[from]
 }
 
-// An instanceKey identifies an instance. Its address has no IP if that is the member's.
+// An instanceKey identifies an instance. addr has only a port if the instance uses this member's IP address.
 type instanceKey struct {
 	name string
 	addr netip.AddrPort
@@ -261,7 +261,7 @@ func (a *announcer) publishWhatFits() {
 	}
 }
 
-// withShortFailures cuts the failures so that the greatest number of instances fits into the tags.
+// withShortFailures truncates the failure messages, so that as many instances as possible fit into the tags.
 func withShortFailures(services []selkie.Service) []selkie.Service {
 	for i, s := range services {
 		services[i].Failure = fmt.Sprintf("%.20s", s.Failure)
@@ -269,8 +269,8 @@ func withShortFailures(services []selkie.Service) []selkie.Service {
 	return services
 }
 
-// addTo returns the tags with which a node starts, so that no member sees it without its services. If these might not
-// fit beside its name, they are left to attach.
+// addTo adds the services to a node's initial tags, so that no member sees the node without its services. If they might exceed
+// the metadata limit, it returns tags unchanged, and attach announces the services later.
 func (a *announcer) addTo(tags map[string]string, name string) map[string]string {
 	const overhead, drainSize = 8, 2 * servicetag.MaxReason // These are the extra bytes of each tag, and the room for a drain.
 	var offers []servicetag.Offer

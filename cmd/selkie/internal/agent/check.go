@@ -22,8 +22,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Check returns the error with which [Run] would fail to start, unless that is a port, socket or directory
-// that another agent has. It changes nothing, and writes warnings to w.
+// Check returns the error with which [Run] would fail to start, but ignores ports, sockets and directories that another agent is
+// using. It changes nothing, and writes warnings to w.
 func Check(ctx context.Context, flags *pflag.FlagSet, w io.Writer) error {
 	set, err := loadSettings(givenFlags(flags), osEnvironment())
 	if err != nil {
@@ -74,7 +74,7 @@ func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	return p, nil
 }
 
-// canBind reports whether a socket can have an address. Linux can be told to allow any.
+// canBind reports whether a socket can bind to ip. Linux can be configured to allow non-local addresses.
 func (v *validator) canBind(ip netip.Addr) bool {
 	family := "ipv6"
 	if ip.Is4() {

@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// A checkTiming says how often a check runs, for how long, and how many failures in a row count. A zero field stands for its
-// default.
+// A checkTiming says how often a check runs, for how long, and how many failures in a row make the service unusable. A zero field
+// stands for its default.
 type checkTiming struct {
 	interval, timeout time.Duration
 	failures          int
@@ -29,7 +29,7 @@ func (t checkTiming) withDefaults(interval time.Duration) checkTiming {
 
 func isCheckTime(d time.Duration) bool { return d >= 10*time.Millisecond && d <= 24*time.Hour }
 
-// addCheckOptions applies the values of --check-option. The caller puts the name of the setting before an error.
+// addCheckOptions applies the values of --check-option. The caller prefixes any error with the setting's name.
 func addCheckOptions(offers map[string]offer, values []string) error {
 	given := make(map[string]bool)
 	for _, value := range values {

@@ -76,10 +76,10 @@ func (v *validator) foreseeSavedData(p *plan) error {
 
 const (
 	seedCheckTime  = 5 * time.Second
-	maxSeedLookups = 16 // So many names are looked up at a time.
+	maxSeedLookups = 16 // This is the limit on concurrent DNS lookups.
 )
 
-// foreseeSeeds asks the sources of seeds and looks up their names. It contacts no member.
+// foreseeSeeds queries the seed sources and resolves the seeds' host names. It contacts no member.
 func (v *validator) foreseeSeeds(ctx context.Context, p *plan) {
 	ctx, cancel := context.WithTimeout(ctx, seedCheckTime)
 	defer cancel()
@@ -93,7 +93,7 @@ func (v *validator) foreseeSeeds(ctx context.Context, p *plan) {
 	for _, seed := range slices.Compact(slices.Sorted(slices.Values(seeds))) {
 		a, err := input.ParseSeed(seed)
 		if _, isIP := a.Literal(); err != nil || isIP {
-			continue // A malformed seed has had its warning.
+			continue // A warning about the malformed seed was already logged.
 		}
 		slots <- struct{}{}
 		lookups.Go(func() {
@@ -128,7 +128,7 @@ func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource,
 	return found
 }
 
-// A rehearsalHandler passes on the log of the validator's trial node, except warnings of certificates, which would show twice.
+// A rehearsalHandler forwards the log of the in-memory node that tests the settings, minus duplicate certificate warnings.
 type rehearsalHandler struct{ slog.Handler }
 
 func (h rehearsalHandler) Handle(ctx context.Context, r slog.Record) error {

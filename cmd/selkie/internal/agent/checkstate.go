@@ -2,7 +2,7 @@ package agent
 
 import "github.com/selkie-go/selkie/internal/servicetag"
 
-// notChecked is the failure of a service before the first result of its check.
+// notChecked is the failure message of a service before the first result of its check.
 const notChecked = servicetag.NotChecked
 
 // A checkState says whether a checked service is usable. It changes only after several results in a row, so that a
@@ -18,7 +18,7 @@ type checkState struct {
 // isUnconfirmed reports whether the latest result contradicts the state.
 func (s *checkState) isUnconfirmed() bool { return (s.failure == "") != (s.last == "") }
 
-// take records a result, whose failure is empty for a success. A usable service fails after so many failures in a row.
+// take records a check result; an empty failure means success. failures is how many in a row make a service unusable.
 func (s *checkState) take(failure string, failures int) {
 	s.streak++
 	if failure == "" {

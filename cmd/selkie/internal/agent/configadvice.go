@@ -52,7 +52,7 @@ func howToWrite(setting, written string) string {
 		if _, err := time.ParseDuration(text); err == nil {
 			example = quoted(text)
 		}
-	default: // The type of a choice lists its words.
+	default: // The type name of an enum flag lists the allowed values.
 		if words := strings.Split(kind, "|"); !slices.Contains(words, strings.ToLower(written)) {
 			what = `one of "` + strings.Join(words, `", "`) + `"`
 			example = ""

@@ -30,8 +30,8 @@ func readConfig(path string) (layer, error) {
 	return parseConfig(path, text)
 }
 
-// A configReader reads the file of --config in one pass, and stops at the first mistake. It takes the
-// expressions from the parser, because the decoder tells no lines.
+// A configReader reads the file of --config in one pass, and stops at the first mistake. It uses the low-level TOML parser,
+// because the decoder does not report line numbers.
 type configReader struct {
 	layer
 	path   string
@@ -73,7 +73,6 @@ func (r *configReader) moveTo(at unstable.Range) {
 	r.counted = end
 }
 
-// key returns the parts of the dotted key of an expression, and moves to its line.
 // key returns the parts of an expression's dotted key, and moves the reader to its line.
 func (r *configReader) key(e *unstable.Node) (parts []string) {
 	for it := e.Key(); it.Next(); {
@@ -140,7 +139,7 @@ func (r *configReader) tagOfTable(key []string, value *unstable.Node) error {
 	return r.tag(key, value)
 }
 
-// isUsualTag reports whether a line is such as service = "web", which cannot be meant as the setting.
+// isUsualTag reports whether a line is an ordinary tag, like service = "web", that only shares its name with a setting.
 func isUsualTag(name string, value *unstable.Node) bool {
 	return (name == "service" || name == "check") && value.Kind == unstable.String && !bytes.Contains(value.Data, []byte("="))
 }
@@ -162,7 +161,7 @@ func (r *configReader) tag(key []string, value *unstable.Node) error {
 	return nil
 }
 
-// explainSyntax moves to the line of an error of the parser, and adds how its setting is written.
+// explainSyntax moves the reader to the line of a parse error, and adds the setting's correct syntax to the error.
 func (r *configReader) explainSyntax(err error) error {
 	text := r.parser.Data()
 	if wrong, ok := errors.AsType[*unstable.ParserError](err); ok && wrong.Highlight != nil {

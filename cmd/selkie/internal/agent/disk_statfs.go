@@ -4,7 +4,7 @@ package agent
 
 import "syscall"
 
-// freeBytes returns the room in the file system of a directory, or nil.
+// freeBytes returns the free space on a directory's file system, or nil if it is unknown.
 func freeBytes(dir string) *uint64 {
 	var fs syscall.Statfs_t
 	if syscall.Statfs(dir, &fs) != nil || fs.Bsize <= 0 {

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A drainable is what a drainer needs of a node.
+// A drainable is the subset of a node's methods that a drainer uses.
 type drainable interface {
 	Drain(reason string) error
 	Resume() error
@@ -20,7 +20,7 @@ type drainable interface {
 	Self() selkie.Member
 }
 
-// A drainer drains and resumes an agent, and keeps its file in step.
+// A drainer drains and resumes an agent, and saves that state in the drain file.
 type drainer struct {
 	node       drainable
 	file       *drainFile // file is nil without --data-dir.
@@ -31,7 +31,7 @@ type drainer struct {
 	requests     sync.Mutex // requests serialises Drain and Resume, and is held while they wait for the disk.
 	mu           sync.Mutex // mu is never held during a write, because the disk must not delay the shutdown.
 	isEnding     bool
-	isFinalDrain bool // Only the shutdown has drained the node, and no request.
+	isFinalDrain bool // The node was drained by the shutdown, not by an API request.
 }
 
 // Drain implements [server.Drainer]. It drains even if the disk fails.
@@ -67,7 +67,7 @@ func (d *drainer) Resume() error {
 		}
 	}
 	if _, isDrained := d.node.Self().Drained(); isDrained {
-		d.recheck() // A server may have been restarted since its last success.
+		d.recheck() // A service may have restarted since it last passed its health check.
 	}
 	if err := d.unlessEnding(d.node.Resume); err != nil {
 		return err
@@ -85,8 +85,8 @@ func (d *drainer) unlessEnding(f func() error) error {
 	return f()
 }
 
-// isDrained reports whether the agent was drained on request. The drain before its end does not count, because a
-// job keeps its lease through a restart of the agent.
+// isDrained reports whether the agent was drained on request. The automatic drain at shutdown does not count, because a job keeps
+// its lease through a restart of the agent.
 func (d *drainer) isDrained() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -24,7 +24,7 @@ const (
 // A drainFile stores the reason of a drain, so that the drain survives a restart. It exists only during the drain.
 type drainFile struct {
 	path string
-	busy chan struct{} // busy has an element while the disk works, so that a late write cannot undo a newer one.
+	busy chan struct{} // busy is a semaphore held during each write, so that a slow write cannot undo a newer one.
 }
 
 // newDrainFile returns nil without a directory.
@@ -64,7 +64,7 @@ func (f *drainFile) remove() error {
 	})
 }
 
-// change waits a limited time for the disk.
+// change runs write after any earlier write has finished, and waits at most drainDiskTime in total.
 func (f *drainFile) change(write func() error) error {
 	late, done := time.After(drainDiskTime), make(chan error, 1)
 	select {

@@ -26,8 +26,8 @@ type adminEndpoints struct {
 	socket     socket.Endpoint
 }
 
-// openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for the node's port. It is no
-// error if no directory can hold the default socket, because the agent is a useful member without it.
+// openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for the node's port. It only logs
+// a warning if no directory can hold the default socket, because the agent is a useful member without it.
 func openAdmin(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e adminEndpoints, err error) {
 	if p.admin.Network == "tcp" {
 		return openHTTP(ctx, p.admin, port, log)

@@ -74,7 +74,7 @@ func parseHealthCheck(text string) (healthCheck, error) {
 
 // A checkResult is the outcome of one run of a check. It is zero after a success.
 type checkResult struct {
-	// failure goes to all members. So it is one of a few phrases, and has nothing that the service wrote.
+	// failure is sent to all members, so it is one of a few fixed phrases and never includes the service's output.
 	failure string
 	// detail goes to the local log only.
 	detail string
@@ -150,13 +150,13 @@ func checkTCP(ctx context.Context, target string) checkResult {
 // windowsRefused is the error of Windows for a refused connection. It does not match [syscall.ECONNREFUSED].
 const windowsRefused = syscall.Errno(10061)
 
-// unanswered returns the result for an error of the network.
+// unanswered converts a network error into a check result.
 func unanswered(ctx context.Context, err error) checkResult {
 	_, isName := errors.AsType[*net.DNSError](err)
 	_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
 	r := checkResult{failure: "no valid answer", detail: fmt.Sprint(err)}
 	switch {
-	case openfiles.IsExhaustion(err), isName && openfiles.AreExhausted(): // A lookup does not wrap its cause.
+	case openfiles.IsExhaustion(err), isName && openfiles.AreExhausted(): // A DNS error does not wrap its cause.
 		return voidResult(err)
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
 		r.failure = "timeout"
@@ -206,7 +206,7 @@ func isSecretVariable(variable string) bool {
 	return slices.Contains(secret, strings.ToUpper(name))
 }
 
-// A meteredTail is a tail that takes a limited number of bytes.
+// A meteredTail keeps the end of a command's output. Once the output exceeds a byte limit, it calls onFull and fails.
 type meteredTail struct {
 	tail
 	left   int

@@ -29,15 +29,15 @@ const (
 	hookEndTime = 2 * time.Second // for the waiting events when the agent ends
 	hookLogRest = time.Minute     // between two log lines about dropped events
 
-	snapshotRest  = time.Minute     // So long after a snapshot, the next snapshot may overtake waiting events.
+	snapshotRest  = time.Minute     // After this interval, another snapshot may go ahead of queued events.
 	snapshotRetry = time.Second / 2 // A snapshot is attempted this often while the members are unknown.
 )
 
 // A hook runs the command of --on-event for one event at a time. Events about members that come or go
 // are first. If the command is too slow, the oldest events are dropped.
 //
-// The command is owed a snapshot at the start, and whenever its events no longer add up to the list of members. A
-// snapshot is made only when the command can take it, so any number of losses cost one run.
+// The command needs a snapshot of the member list at startup, and whenever it has missed events or got them out of order. The
+// snapshot is built only when the command is ready for it, so any number of lost events cost one extra run.
 type hook struct {
 	hookSpec
 	snapshot snapshotSource // snapshot is nil if the command gets no snapshots.
@@ -50,7 +50,7 @@ type hook struct {
 	mu      sync.Mutex
 	waiting server.Queues
 	closed  bool
-	isOwed  bool      // The command is owed a snapshot.
+	isOwed  bool      // The command needs a new snapshot.
 	rested  time.Time // rested is when snapshotRest ends.
 	failure string    // failure describes the latest run, and is empty after a success.
 	failed  uint64
@@ -87,7 +87,7 @@ func (h *hook) push(e server.Event) {
 		return
 	}
 	if !api.IsDetail(e.Kind) && h.waiting.HasDetail(func(older server.Event) bool { return older.Addr == e.Addr && isAboutMember(older) }) {
-		h.isOwed = true // The older event is overtaken, and would have the last word.
+		h.isOwed = true // The older event will be delivered after this one, leaving the command with stale data.
 	}
 	dropped := h.waiting.Dropped()
 	if h.waiting.Add(e); h.waiting.Dropped() > dropped {

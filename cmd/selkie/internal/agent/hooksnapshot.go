@@ -15,7 +15,7 @@ import (
 // has no seeds, so after a restart it has to wait until the others contact it.
 const aloneTime = 5 * time.Second
 
-// A snapshotSource returns an event that lists all members. It is not ok while they are unknown.
+// A snapshotSource returns an event that lists all members. ok is false while the members are unknown.
 type snapshotSource func() (_ server.Event, ok bool)
 
 // mayActOn reports whether a handler may act on the member list of a node: the node knows its cluster and is not cut off,

@@ -16,7 +16,7 @@ import (
 
 const hostInterval = 5 * time.Second
 
-// A hostWatcher notices what changes under a running agent: its addresses, its socket file and its file descriptors.
+// A hostWatcher notices when a running agent loses its IP address or its socket file, or runs out of file descriptors.
 type hostWatcher struct {
 	machine localaddr.Machine
 	log     *slog.Logger
@@ -28,7 +28,7 @@ type hostWatcher struct {
 	files atomic.Pointer[client.Problem]
 }
 
-// A move is a change of the address that a setting stands for.
+// A move records that a setting such as --bind now resolves to a different IP address.
 type move struct {
 	setting  string
 	from, to netip.Addr
@@ -85,8 +85,8 @@ func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 	return m, m.to != m.from
 }
 
-// resolve returns the address that a setting stands for now, if the machine has it. It must be of the family of the
-// former one, because an interface keeps its IPv6 address while it waits for DHCP.
+// resolve returns the local address that a setting resolves to now. It must be in the same IP family as former, because an
+// interface keeps its IPv6 address while it waits for DHCP.
 func (w *hostWatcher) resolve(ctx context.Context, setting string, former netip.Addr) (at netip.AddrPort, isFound bool) {
 	at, err := w.machine.Bind(ctx, setting)
 	return at, err == nil && at.Addr().Is4() == former.Is4() && w.machine.Has(at.Addr())
@@ -102,7 +102,7 @@ func (w *hostWatcher) noteFiles(areExhausted bool) {
 	}
 }
 
-// problems returns the problem of file descriptors, if there is one. The watcher may be nil.
+// problems reports a problem if the process is out of file descriptors. The watcher may be nil.
 func (w *hostWatcher) problems() []client.Problem {
 	if w == nil {
 		return nil

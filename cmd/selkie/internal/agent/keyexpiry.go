@@ -18,15 +18,15 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// This file ends the grace periods of retired keys, and sees to it that those keys stay dropped. Unless a method says
+// This file ends the grace periods of retired encryption keys, and ensures that those keys stay dropped. Unless a method says
 // otherwise, the mutex of the keyring is held.
 
 // lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file that it cannot write.
 const lookAgain = time.Minute
 
-// settle returns f with a record in place of each key whose grace period has ended. A grace period ends at its time on the wall
-// clock, but setting the clock back or editing the time cannot prolong it. A key that was dropped before stays dropped, whatever
-// its line says.
+// settle returns f with a "dropped" comment in place of each key whose grace period has ended. A grace period ends at its time on
+// the wall clock, but setting the clock back or editing the time cannot prolong it. A key that was dropped before stays dropped,
+// whatever its line says.
 func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	ended, deadlines := k.file.dropped(), make(map[selkie.KeyID]time.Time)
 	for _, l := range f.lines {
@@ -55,7 +55,7 @@ func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	return next, nil
 }
 
-// arm sets the alarm for the end of the next key, or for another look at the key file.
+// arm sets the timer for the next key expiry, or for the next attempt to remove dropped keys from the key file.
 func (k *keyring) arm() {
 	if k.alarm != nil {
 		k.alarm.Stop()
@@ -156,7 +156,7 @@ func (k *keyring) removeDroppedKeys() string {
 	return fmt.Sprintf("the key file still has a key whose grace period has ended, and the agent cannot write it (%v): %s", err, remedy)
 }
 
-// checkWritable returns an error if the mode of a file says that nobody should change it. Replacing it might work.
+// checkWritable returns an error if a file's mode is read-only, even though a rename might still replace the file.
 func checkWritable(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && info.Mode().Perm()&0o200 == 0 {
@@ -173,8 +173,8 @@ func (k *keyring) problems() []client.Problem {
 	return nil
 }
 
-// withoutEarlierDrops returns the file without the keys that its own records or the state in a data directory, which
-// may be empty, name as dropped. The file alone cannot tell if it is read-only, or was replaced by an earlier copy.
+// withoutEarlierDrops returns f without the keys that are recorded as dropped, either in f or in the state saved in dataDir,
+// which may be "". The key file lacks those records if it is read-only or was replaced by an earlier copy.
 func (f *keyFile) withoutEarlierDrops(dataDir string, warn func(string, ...any)) (*keyFile, error) {
 	ended := make(map[selkie.KeyID]time.Time)
 	if dataDir != "" {

@@ -37,8 +37,8 @@ type keyLine struct {
 // errUnknownKey means that the key file does not have a key.
 var errUnknownKey = errors.New("no such key")
 
-// ReadKeys returns the keys of a key file that are accepted at a time, the primary one first. Unless
-// readable is set, it fails if every user may read the file.
+// ReadKeys returns the keys of a key file that are accepted at the given time, the primary one first. Unless readable is set, it
+// fails if every user may read the file.
 func ReadKeys(path string, readable bool, now time.Time) ([]selkie.Key, error) {
 	f, err := readKeyFile(safefile.Expand(path), readable)
 	if err != nil {
@@ -252,13 +252,13 @@ func (f *keyFile) heading(i int) int {
 	return i
 }
 
-// endsBy reports whether the file lacks a key, or accepts it no longer than until a time.
+// endsBy reports whether a key is absent from the file, or expires no later than until.
 func (f *keyFile) endsBy(id selkie.KeyID, until time.Time) bool {
 	i, err := f.find(id)
 	return err != nil || (!f.lines[i].retired.IsZero() && !f.lines[i].retired.After(until))
 }
 
-// retire returns the file with a key that is accepted until a time at the latest. It never prolongs a grace period.
+// retire returns the file with the given key set to expire no later than until. It never extends a grace period.
 func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
 	if f.endsBy(id, until) {
 		return f, nil
@@ -284,7 +284,7 @@ func (f *keyFile) write() error {
 	return nil
 }
 
-// replace replaces the file, which must belong to us. Only its owner may read it. A symbolic link stays one.
+// replace replaces the file, which must belong to us. Only its owner may read it. Symbolic links are preserved.
 func (f *keyFile) replace() error {
 	path, err := ownFile(f.path)
 	if err != nil {
@@ -313,7 +313,7 @@ func ownFile(path string) (string, error) {
 	return path, nil
 }
 
-// CreateKeyFile makes a file with a key that only its owner can read.
+// CreateKeyFile writes key to a new file that only the file's owner can read.
 func CreateKeyFile(path string, key selkie.Key) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {

@@ -20,7 +20,7 @@ const maxKeyRecords = 32
 
 var keyRecord = regexp.MustCompile(`^# Key (\w+) was retired, and dropped at (\S+)\.(\s|$)`)
 
-// record returns the key of a line that is a record, and the end of its grace period.
+// record parses the comment that marks a dropped key, and returns the key's ID and the end of its grace period.
 func (l keyLine) record() (id selkie.KeyID, end time.Time, ok bool) {
 	match := keyRecord.FindStringSubmatch(l.text)
 	if l.isKey || match == nil {

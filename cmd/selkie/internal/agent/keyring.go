@@ -27,7 +27,7 @@ type keyring struct {
 	quiet time.Duration // a key must have been unused for this long before it is retired
 	grace time.Duration // default time for which a retired key is accepted
 
-	// isTooOld reports whether the release of a member lacks the key none.
+	// isTooOld reports whether a member runs a release that does not support [selkie.NoKey].
 	isTooOld func(context.Context, selkie.ID) bool
 
 	// announce is given the ends of the grace periods by key ID whenever they may have changed.
@@ -102,7 +102,7 @@ func (k *keyring) close() {
 	k.arm()
 }
 
-// install makes the node use the keys of a file that settle has returned. The mutex is held.
+// install gives the node the encryption keys in f, from which settle has removed the expired ones. The mutex is held.
 func (k *keyring) install(f *keyFile) error {
 	keys := f.keys()
 	if !slices.Equal(keys, k.held) {
@@ -239,7 +239,7 @@ func (k *keyring) use(id selkie.KeyID, force bool) error {
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.use(id) })
 }
 
-// upgradeAdvice returns the end of an error, which names the members that are too old to get a first key. The mutex is held.
+// upgradeAdvice returns an error suffix naming the members whose release cannot enable encryption live. The mutex is held.
 func (k *keyring) upgradeAdvice(members []selkie.Member) string {
 	const maxAsked, timeout = 64, 2 * time.Second
 	if k.held[0] != selkie.NoKey() {

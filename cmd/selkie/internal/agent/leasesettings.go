@@ -36,7 +36,7 @@ func (l *leaseSettings) on(f *pflag.FlagSet) {
 }
 
 // mayVoteLeaveTimeout leaves time to replace several voters that stop together, even on busy machines. Otherwise their group
-// would be lost. An agent that has nothing to hand over does not use it up.
+// would be lost. An agent that has nothing to hand over does not wait this long.
 const mayVoteLeaveTimeout = 12 * time.Second
 
 // leaveLimit returns the time limit for leaving the cluster, including the handover of a voter.
@@ -47,7 +47,7 @@ func (s *settings) leaveLimit() time.Duration {
 	return s.leaveTimeout
 }
 
-// leases checks the settings about leases, and decides whether the agent votes. The group would refuse wrong ones too,
+// leases checks the settings about leases, and decides whether the agent votes. leader.Start would reject invalid settings too,
 // but only after the node has joined its cluster.
 func (v *validator) leases(_ context.Context, p *plan) error {
 	s := v.set
@@ -96,7 +96,7 @@ func (s *settings) checkLeaseSettings(isListed bool) error {
 	return nil
 }
 
-// parseVoters returns the names in the values of --voters. The caller puts the name of the setting before an error.
+// parseVoters returns the names in the values of --voters. The caller prefixes any error with the setting's name.
 func parseVoters(values []string) (names []string, _ error) {
 	if len(values) == 0 {
 		return nil, nil

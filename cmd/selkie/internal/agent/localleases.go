@@ -11,7 +11,8 @@ import (
 )
 
 // localLeases records the leases that clients hold or wait for through this agent. It logs each grant and end, and offers the
-// services that follow a lease. The group's limit on leases and the API's limit on requests bound it. Any goroutine may call it.
+// services that are tied to a lease. The group's limit on leases and the API's limit on requests bound its size. Any goroutine
+// may call it.
 type localLeases struct {
 	offer func([]selkie.Service) // offer replaces the services of all leases.
 	log   *slog.Logger

@@ -10,7 +10,7 @@ import (
 
 const metricsTokenFlag = "metrics-token-file"
 
-// metricsToken reads --metrics-token-file. The plan must have its admin token.
+// metricsToken reads --metrics-token-file. p.token must already be set.
 func (v *validator) metricsToken(_ context.Context, p *plan) (err error) {
 	path, called := v.set.metricsTokenFile, v.set.called(metricsTokenFlag)
 	switch {

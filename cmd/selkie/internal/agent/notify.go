@@ -12,7 +12,7 @@ import (
 // abstract name after an @.
 const notifyVariable = "NOTIFY_SOCKET"
 
-// notifyTime is how long a notice waits for room in that socket.
+// notifyTime is the write timeout for a notification to systemd.
 const notifyTime = 30 * time.Second
 
 // A notifier tells the service manager the state of the agent, as sd_notify(3) describes.
@@ -22,7 +22,7 @@ type notifier struct {
 	notices logqueue.Queue
 }
 
-// tell sends a state after the earlier ones. It does not block.
+// tell queues a state, such as READY=1, to be sent in order. It does not block.
 func (n *notifier) tell(state string) {
 	if n.socket == "" {
 		return

@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// maxServices is how many services an agent offers. Each may have a command running.
+// maxServices limits the services of one agent, because each may be running a health check command.
 const maxServices = 256
 
 // An offer is an instance of a service as the settings describe it.
@@ -95,8 +95,8 @@ func (s *settings) checkServiceSettings() error {
 	return nil
 }
 
-// parseOffers reads the values of --service. The key of a service's first instance is NAME, and further instances have
-// NAME:ADDRESS. The caller puts the name of the setting before an error.
+// parseOffers parses the values of --service. The map key is NAME for a service's first instance, and NAME:ADDRESS for the
+// others. The caller prefixes any error with the setting's name.
 func parseOffers(values []string) (map[string]offer, error) {
 	if len(values) > maxServices {
 		return nil, fmt.Errorf("has more than %d services", maxServices)
@@ -127,7 +127,7 @@ func parseOffers(values []string) (map[string]offer, error) {
 	return offers, nil
 }
 
-// instancesOf returns the keys of the offers that NAME, NAME:PORT or NAME:IP:PORT stands for.
+// instancesOf returns the map keys of the offers that match target, which is NAME, NAME:PORT or NAME:IP:PORT.
 func instancesOf(offers map[string]offer, target string) (keys []string) {
 	name, text, hasAddr := strings.Cut(target, ":")
 	addr, _ := servicetag.ParseAddr(text) // A wrong address matches no offer.
@@ -139,8 +139,8 @@ func instancesOf(offers map[string]offer, target string) (keys []string) {
 	return keys
 }
 
-// addChecks applies the values of --check to offers. The caller puts the name of the setting before an error. An error never
-// quotes the target, which may contain a password.
+// addChecks applies the values of --check to offers. The caller prefixes any error with the setting's name. An error never quotes
+// the target, which may contain a password.
 func addChecks(offers map[string]offer, values []string) error {
 	for _, value := range values {
 		name, target, ok := strings.Cut(value, "=")

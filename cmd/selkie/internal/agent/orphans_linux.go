@@ -26,8 +26,8 @@ func reapOrphans() {
 	}()
 }
 
-// reap takes the exit statuses of the orphans that have ended. It stops at a command, whose status belongs
-// to package exec, so it is called again after each command. The lock of children is held.
+// reap collects the exit statuses of orphaned processes. It stops at a command that the agent started, because package exec must
+// wait for that one, so reap is called again after each command. The caller holds the children mutex.
 func reap() {
 	if os.Getpid() != 1 {
 		return
@@ -48,7 +48,7 @@ func isCommand(pid int) bool {
 	return false
 }
 
-// endedChild returns a child that has ended, or 0. It leaves its exit status.
+// endedChild returns the PID of a child that has exited, or 0. It does not reap the child.
 func endedChild() int {
 	var info unix.Siginfo
 	if unix.Waitid(unix.P_ALL, 0, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) != nil {

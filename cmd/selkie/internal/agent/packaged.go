@@ -19,9 +19,9 @@ const (
 	noCredential = "missing" // The credential has this content if there is no key file.
 )
 
-// useUnitFiles makes the unit's key and state directory the defaults. While they exist, they also go before the file and
-// the variables. Earlier units overrode these sources, so they may name a key or a directory that was never in use, and
-// obeying them would cut the member off from its cluster or its data.
+// useUnitFiles makes the unit's key and state directory the defaults. While they exist, they also override the config file and
+// the environment. Earlier units overrode these sources, so they may name a key or a directory that was never in use, and obeying
+// them would cut the member off from its cluster or its data.
 func (s *settings) useUnitFiles(flags layer) {
 	if key := unitCredential(); flags.values["key-file"] == nil && hasKey(key) {
 		if s.keyFile != "" && !isSameValue("key-file", s.keyFile, key) {
@@ -54,7 +54,7 @@ func unitCredential() string {
 
 func isUnitCredential(path string) bool { return path != "" && isSamePath(path, unitCredential()) }
 
-// hasKey reports whether a credential is the copy of a file. A damaged one counts, so that it fails the start.
+// hasKey reports whether a systemd credential exists and is not the placeholder. A damaged key counts, so that startup fails.
 func hasKey(credential string) bool {
 	text, _, _ := safefile.Read(credential, safefile.MaxSecret)
 	return safefile.Exists(credential) && strings.TrimSpace(string(text)) != noCredential

@@ -51,7 +51,7 @@ func (r *registry) keyOf(s selkie.Service) instanceKey {
 	return keyOf(s)
 }
 
-// checkNotConfigured returns an error if an instance belongs to the settings.
+// checkNotConfigured returns an error if an instance is already defined by --service.
 func (r *registry) checkNotConfigured(key instanceKey) error {
 	if slices.ContainsFunc(r.announcer.servicesOf(configured), func(s selkie.Service) bool { return r.keyOf(s) == key }) {
 		return server.Conflict(fmt.Errorf("%s at port %d belongs to the agent's setting service", key.name, key.addr.Port()))

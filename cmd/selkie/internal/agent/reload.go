@@ -20,7 +20,7 @@ import (
 // reloadable are the settings that a running agent can change, besides the content of its files.
 var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "join", "log-level", metricsTokenFlag, "service", "tag"}
 
-// reload reads all files again, and applies what can change. After an error everything is as before.
+// reload reads all files again, and applies the reloadable settings. After an error everything is as before.
 func (g *agent) reload() (client.Reloaded, error) {
 	return g.reloadIf(func() bool { return true })
 }
@@ -94,8 +94,8 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	return client.Reloaded{Changed: changed, Restart: append([]string{}, restart...), Warnings: v.warned}, nil
 }
 
-// keepSecrets gives a plan the key file and the token that the running agent needs, if its settings name
-// others that need a restart. An endpoint over http never loses its token.
+// keepSecrets makes next keep the current key file and admin token if the new settings for them need a restart. An HTTP endpoint
+// is never left without a token.
 func (v *validator) keepSecrets(next *plan) (err error) {
 	switch used := v.running.keys; {
 	case used == nil:
@@ -121,9 +121,9 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 	return err
 }
 
-// apply puts a valid plan in force, except for its token, and returns the names of what has changed since the
-// start or the last reload. Only tags and services can fail while the node is open, because the tags that
-// were set at run time count too. So they are first.
+// apply puts validated settings into effect, except for the API tokens, and returns the names of what has changed since the start
+// or the last reload. Only tags and services can fail while the node is open, because the tags that were set at run time also
+// count toward the size limit. So tags and services are applied first.
 func (g *agent) apply(next *plan) (changed []string, err error) {
 	differs := next.set.differs(g.now.set)
 	did := make(map[string]bool)

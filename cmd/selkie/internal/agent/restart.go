@@ -81,7 +81,7 @@ func removeHandover(dir string) error {
 	return nil
 }
 
-// inheritServices gives the configured services their state from before the restart, and returns the instances.
+// inheritServices gives the configured services their state from before the restart, and returns those registered via the API.
 func (g *agent) inheritServices() (instances []savedService) {
 	h, err := loadHandover(g.set.dataDir)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	maxSeedText    = 64 << 10 // A file or a command may give so many bytes of seeds.
+	maxSeedText    = 64 << 10 // This limits the bytes read from a seed file or command.
 	maxSeedSources = 512
 )
 
@@ -45,7 +45,7 @@ type joins struct {
 	impossible input.SeedList // impossible has the seeds with a name that no host can have.
 }
 
-// parseJoins reads the values of --join. The sources log the wrong seeds that they find.
+// parseJoins reads the values of --join. The sources log any malformed seeds that they find.
 func parseJoins(values []string, log *slog.Logger) (joins, error) {
 	var j joins
 	for _, value := range values {
@@ -95,7 +95,7 @@ func (j *joins) addSeeds(value string) error {
 		case err == nil:
 			j.seeds = append(j.seeds, a.String())
 		case errors.Is(err, input.ErrName) && strings.Contains(seed, ":"):
-			// With a port it is surely meant as a seed, and counts like a name that is not found.
+			// With a port it is clearly meant as a seed, so treat it like a host name that does not resolve.
 			j.impossible.Add("", seed)
 			j.seeds = append(j.seeds, seed)
 		default:
@@ -105,8 +105,7 @@ func (j *joins) addSeeds(value string) error {
 	return nil
 }
 
-// newSeedSource returns a source that uses the good seeds of an answer. It logs the wrong ones whenever they
-// change.
+// newSeedSource returns a source that uses the valid seeds from find, and logs the malformed ones whenever they change.
 func newSeedSource(name, rest string, find finder, log *slog.Logger) selkie.SeedSource {
 	var logged atomic.Value
 	return selkie.SeedSource{Name: name, Find: func(ctx context.Context) ([]string, error) {

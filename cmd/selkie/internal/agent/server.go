@@ -35,14 +35,14 @@ func (g *agent) startAPI(profiling bool) {
 	g.loadTokens(g.now, time.Now())
 }
 
-// loadTokens puts the tokens of a plan in force. They were read after began.
+// loadTokens activates the admin and metrics tokens in p, which were read after the time began.
 func (g *agent) loadTokens(p *plan, began time.Time) {
 	metricsFile := tokenFileAt("--"+metricsTokenFlag, p.set.metricsTokenFile, p.set.readable)
 	g.tokens.load(tokenSource{p.token, newTokenFile(p.set)}, tokenSource{p.metricsToken, metricsFile}, began)
 }
 
-// handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
-// profiling says whether profiles are also served over HTTP.
+// handler returns the admin API server, extended with the routes that only an agent has. It requires no token yet. profiling says
+// whether profiles are also served over HTTP.
 func (g *agent) handler(profiling bool) *server.Server {
 	g.refusals = newRefusalLog(g.log)
 	more := []prometheus.Collector{

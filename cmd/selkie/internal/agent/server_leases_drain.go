@@ -11,10 +11,10 @@ import (
 
 // This file keeps a lease with services away from a drained agent, where those services would have no endpoint.
 
-// drainPoll is how often a waiting claim looks whether a drain has begun or ended.
+// drainPoll is how often a waiting lease request checks whether a drain has begun or ended.
 const drainPoll = 200 * time.Millisecond
 
-// isDrained reports whether the services of a claim would not be used.
+// isDrained reports whether a lease request names services, and either the agent or one of those services is drained.
 func (l *leaseRoutes) isDrained(c leaseClaim) bool {
 	return len(c.services) > 0 && (l.drainer.isDrained() || l.announcer.hasDrain(c.services))
 }
@@ -24,7 +24,7 @@ func (l *leaseRoutes) mustStandBack(ctx context.Context, c leaseClaim) bool {
 	if !l.isDrained(c) || l.local.isHeldBy(c.lease, c.holder) {
 		return false
 	}
-	holder, err := l.group.HolderOf(ctx, c.lease) // The agent may have restarted under its holder.
+	holder, err := l.group.HolderOf(ctx, c.lease) // The agent may have restarted while this client held the lease.
 	return !errors.Is(err, errors.ErrUnsupported) && holder.Name != leader.WithoutSecret(c.holder)
 }
 
@@ -50,7 +50,7 @@ func (l *leaseRoutes) acquireUnlessDrained(ctx context.Context, c leaseClaim) (l
 	}
 }
 
-// awaitDrained waits until a claim is drained, or until it is not. It returns false if ctx ends first.
+// awaitDrained waits until isDrained(c) equals want. It returns false if ctx ends first.
 func (l *leaseRoutes) awaitDrained(ctx context.Context, c leaseClaim, want bool) bool {
 	for l.isDrained(c) != want {
 		if chans.Sleep(ctx, drainPoll) != nil {

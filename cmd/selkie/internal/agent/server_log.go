@@ -19,7 +19,7 @@ import (
 // Limits of a logTap.
 const (
 	maxLogReaders = 16
-	MaxLogPending = 1 << 20 // So many bytes may wait for each reader.
+	MaxLogPending = 1 << 20 // This limits the bytes buffered for each reader.
 )
 
 // A logTap copies the log to clients, as lines of JSON. It never waits for one.

@@ -13,10 +13,10 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// serviceDrainPrefix and the name of a drained service are the name of its file in --data-dir.
+// serviceDrainPrefix starts the name of a drained service's file in --data-dir, as in drain-web.
 const serviceDrainPrefix = drainFileName + "-"
 
-// A serviceDrainer drains and resumes single services, and keeps their files in step.
+// A serviceDrainer drains and resumes single services, and saves each drain in a file.
 type serviceDrainer struct {
 	announcer *announcer
 	file      *drainFile        // file is the drain file of the whole agent, or nil without --data-dir.

@@ -22,7 +22,7 @@ const (
 	failureLogInterval = time.Minute
 )
 
-// A serviceSet announces the services of the settings, and runs their checks.
+// A serviceSet announces the services defined by --service, and runs their health checks.
 type serviceSet struct {
 	announcer *announcer
 	log       *slog.Logger
@@ -30,17 +30,17 @@ type serviceSet struct {
 
 	checking  sync.WaitGroup
 	mu        sync.Mutex
-	services  map[string]*service // A service keeps its key through a reload.
-	keys      int                 // keys counts the keys made so far, so that each is unique.
+	services  map[string]*service // A service keeps its map key across a reload.
+	keys      int                 // keys counts the map keys generated so far, so that each is unique.
 	isPartial bool                // Some services did not fit into the tags.
 	isClosed  bool
 }
 
-// A service is an offer with the state of its check. The mutex of the set guards it.
+// A service is a configured instance and the state of its health check. serviceSet.mu guards it.
 type service struct {
 	offer
 	state checkState
-	// While the state is inherited, the address and labels of former are announced, because only they have been checked.
+	// Until a changed check has its first result, former's address and labels are announced, as only they were checked.
 	former selkie.Service
 
 	failures      uint64 // failures counts the failed runs of the check.
@@ -76,8 +76,8 @@ func (s *serviceSet) inherit(former selkie.Service) {
 	s.services[s.keyFor(o, false)] = &service{offer: o, state: checkState{failure: strings.TrimPrefix(former.Failure, servicetag.StandbyPrefix)}}
 }
 
-// keyFor returns the key of the present service that an offer continues, or a new key. The only instance of a service
-// may change its address.
+// keyFor returns the map key of the existing instance that matches o, or a new key. If a service has only one instance, it
+// matches even after its address has changed.
 func (s *serviceSet) keyFor(o offer, isOnly bool) string {
 	var namesakes []string
 	for key, old := range s.services {
@@ -133,7 +133,7 @@ func announcements(services map[string]*service) (all []selkie.Service) {
 	return all
 }
 
-// switchChecks stops the checks that the next services do not have, and starts those that they lack.
+// switchChecks stops the health checks that next removes or changes, and starts the new and changed ones.
 func (s *serviceSet) switchChecks(next map[string]*service) {
 	isKept := func(name string) bool {
 		old, now := s.services[name], next[name]
@@ -277,7 +277,7 @@ func (s *serviceSet) output(name string, port uint16) string {
 	return ""
 }
 
-// close stops the checks, and waits for their commands. The offers stay.
+// close stops the checks, and waits for their commands. The services remain announced.
 func (s *serviceSet) close() {
 	s.mu.Lock()
 	s.isClosed = true

@@ -111,7 +111,7 @@ func newSettings() *settings {
 	f.BoolVar(&s.whileInput, "while-input", false, "leave when standard input ends")
 	_ = f.MarkHidden("while-input") // for programs that start agents and may be killed
 	f.BoolVar(&s.isPackaged, "packaged", false, "use the key and the state directory that the supplied systemd unit provides")
-	_ = f.MarkHidden("packaged") // A hidden flag has no line in the file, and no variable that children would inherit.
+	_ = f.MarkHidden("packaged") // A hidden flag has no config file setting, and no environment variable for children to inherit.
 	cli.Forgive(f)
 	s.flags = f
 	return s

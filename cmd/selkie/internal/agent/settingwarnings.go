@@ -16,7 +16,7 @@ import (
 // This file warns of settings that are valid, but have no effect or cannot work. They are not errors, because
 // agents that run with them must keep starting.
 
-// warnOfBlanks warns of invisible blanks around names. They stay, because a running cluster may depend on them.
+// warnOfBlanks warns of whitespace around names. It is not trimmed, because a running cluster may depend on it.
 func (s *settings) warnOfBlanks() {
 	if s.cluster != input.Trim(s.cluster) {
 		s.warn("%s %.80q: the blanks are part of the name of the cluster", s.called("cluster"), s.cluster)
@@ -117,7 +117,7 @@ func isSameHost(a, b string) bool {
 // remoteSeedTime is how long an agent on loopback waits for name servers to say where its seeds are.
 const remoteSeedTime = time.Second / 2
 
-// warnOfLoopback warns of an agent on loopback that has a seed on another machine. The plan must have its seeds.
+// warnOfLoopback warns of an agent on loopback that has a seed on another machine. It must run after v.seeds.
 func (v *validator) warnOfLoopback(ctx context.Context, p *plan) error {
 	s := v.set
 	flag, ip := "bind", p.bind.Addr()
@@ -148,7 +148,7 @@ func (v *validator) remoteSeed(ctx context.Context, p *plan) string {
 	for _, seed := range seeds {
 		a, err := input.ParseSeed(seed)
 		if err != nil {
-			continue // A malformed seed has had its warning.
+			continue // A warning about the malformed seed was already logged.
 		}
 		at, isIP := a.Literal()
 		ips := []netip.Addr{at.Addr()}

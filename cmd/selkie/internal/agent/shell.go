@@ -50,7 +50,7 @@ func (c child) run(ctx context.Context) error {
 }
 
 func (c child) start() error {
-	// A command that speaks to systemd would speak for the agent.
+	// Hide systemd's variables, or the command could send notifications on the agent's behalf.
 	c.Env = slices.DeleteFunc(c.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
 		return name == notifyVariable || name == watchdogTimeVariable || name == watchdogProcessVariable

@@ -37,7 +37,7 @@ func reservedTag(key string) error {
 	return fmt.Errorf("the tag %.80q belongs to --service, 'selkie drain' and 'selkie resume'", key)
 }
 
-// isOverruled reports whether an offer, a drain or its end has taken the place of a tag that was set by hand.
+// isOverruled reports whether a reserved tag that the user set was replaced or removed by a service, a drain or a resume.
 func (s *tagStore) isOverruled(key, value string) bool {
 	if !servicetag.IsReserved(key) {
 		return false

@@ -35,7 +35,7 @@ type tokenSet struct {
 	admin, metrics tokenSlot
 	reloaded       input.Token    // reloaded is the admin token of the start or of the latest reload.
 	previous       input.Token    // previous is the admin token that a watcher has replaced since then.
-	exposed        metricsHistory // The tokens in exposed never grant more than the metrics.
+	exposed        metricsHistory // These past and current metrics tokens never grant admin access.
 	isClosed       bool
 }
 
@@ -52,14 +52,14 @@ type tokenSlot struct {
 	since    time.Time    // since is when the file became unusable.
 }
 
-// A tokenSource is a token that the start or a reload has read, and the file in which its successors will appear.
+// A tokenSource is a token that the start or a reload has read, and the file in which replacement tokens will appear.
 type tokenSource struct {
 	token input.Token
 	file  tokenFile
 }
 
-// load puts the tokens of a start or a reload in force, revokes all earlier ones, and watches their files from now
-// on. The tokens were read after began. The zero admin token is that of a unix socket, which needs none.
+// load puts the tokens of a start or a reload in force, revokes all earlier ones, and watches their files from now on. The tokens
+// were read after began. The admin token is zero for a Unix socket, which needs none.
 func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -166,7 +166,7 @@ func (t *tokenSet) enforce() {
 	t.guard.SetMetricsTokens(t.metrics.current.Value, t.metrics.current.Also)
 }
 
-// check returns an error if load would refuse one of two tokens.
+// check returns an error if load would refuse either token.
 func (t *tokenSet) check(admin, metrics input.Token) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

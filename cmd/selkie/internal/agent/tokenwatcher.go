@@ -46,8 +46,8 @@ type tokenReading struct {
 	failure string
 }
 
-// A tokenWatcher polls a token file. It compares the content, because two tokens usually have the same size and
-// may have the same modification time. Only its own goroutine touches the disk, and nothing waits for that to end.
+// A tokenWatcher polls a token file. It compares the content, because two tokens usually have the same size and may have the same
+// modification time. Only its own goroutine touches the disk, and nothing waits for that goroutine to exit.
 type tokenWatcher struct {
 	file    tokenFile
 	changed func(*tokenWatcher, tokenReading)
@@ -96,7 +96,7 @@ func (w *tokenWatcher) beginCheck() chan struct{} {
 	return checked
 }
 
-// readSettled reads the file until two consecutive readings agree. It is not ok if the watcher was stopped.
+// readSettled reads the file until two consecutive readings agree. ok is false if the watcher was stopped.
 func (w *tokenWatcher) readSettled(previous tokenReading) (_ tokenReading, ok bool) {
 	for {
 		var reading tokenReading

@@ -87,7 +87,7 @@ func (s *settings) checkTransport() error {
 	return nil
 }
 
-// certificates reads the files of TLS. The result reads them again when they change.
+// certificates loads the TLS files into p. The resulting TLS configuration reloads them when they change.
 func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 	s, t := v.set, v.set.transport
 	if !t.isTLS() {
@@ -121,8 +121,8 @@ func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 	return nil
 }
 
-// rehearseTransport returns the transport of a plan on a network in memory. A certificate that would be refused
-// is no error: the agent is not ready until the files are replaced, and needs no restart then.
+// rehearseTransport builds the configured transport on an in-memory network. A certificate that peers would reject causes only a
+// warning: the agent is not ready until the files are replaced, and then recovers without a restart.
 func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport, error) {
 	if !v.set.transport.isTCP() {
 		return conn, nil

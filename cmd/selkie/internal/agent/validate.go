@@ -26,7 +26,7 @@ import (
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 
-// A plan is valid settings, with the content of their files and the addresses that they stand for.
+// A plan holds validated settings, the contents of the files that they name, and their resolved addresses.
 type plan struct {
 	set              *settings
 	node             selkie.Config // node lacks its log and its transport.
@@ -111,7 +111,7 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 }
 
 // addresses resolves --bind and --advertise. A reload keeps an address whose setting is unchanged, so that a failing name server
-// cannot hold up a new key.
+// cannot hold up a new encryption key.
 func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	s, before := v.set, v.started
 	sameBind := before != nil && before.set.bind == s.bind
@@ -141,8 +141,8 @@ func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	return nil
 }
 
-// addressError gives an error its exit code. If the address may still come, a restart can help. That includes
-// an unknown name, because interfaces and hosts are often created while the agent starts.
+// addressError gives an error its exit code. If the address may appear later, a restart can help. That includes an unknown name,
+// because interfaces and hosts are often created while the agent starts.
 func (s *settings) addressError(flag string, err error) error {
 	_, isAbsent := errors.AsType[localaddr.Absent](err)
 	_, isUnknown := errors.AsType[*localaddr.Unknown](err)
@@ -192,7 +192,7 @@ func (v *validator) protocol(_ context.Context, p *plan) (err error) {
 	return err
 }
 
-// seeds reads --join and its files. A wrong file is no error, because the agent reads it again and again.
+// seeds reads --join and its seed files. A missing or malformed file is not fatal, because the agent keeps rereading it.
 func (v *validator) seeds(ctx context.Context, p *plan) error {
 	j, err := parseJoins(v.set.join, v.log)
 	if err != nil {
@@ -255,8 +255,8 @@ func openKeyFile(path string, readable bool) (*keyFile, error) {
 	return file, nil
 }
 
-// rehearse starts a node alone on a network in memory. So the library itself says what it would refuse, and
-// none of its rules is repeated here.
+// rehearse starts a trial node on an in-memory network, so that the library validates the settings and its rules need not be
+// repeated here.
 func (v *validator) rehearse(ctx context.Context, p *plan) error {
 	// The trial node uses another port, or the real node would have to take a later generation than it.
 	at := netip.AddrPortFrom(p.advertised.Addr(), p.advertised.Port()%1000+1)
@@ -283,7 +283,7 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 	return v.set.rephrase(errors.New(strings.ReplaceAll(err.Error(), at.String(), p.advertised.String())))
 }
 
-// rehearseOffers fails if the services do not fit beside the tags.
+// rehearseOffers fails if the services and the tags together exceed the metadata size limit.
 func (v *validator) rehearseOffers(node offerer, p *plan) error {
 	var services []selkie.Service
 	for _, o := range p.offers {

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// This file reads the settings in variables. The env files of Docker and others pass on quotes, comments and
-// the CR of a line. These are dropped where they cannot be meant. Elsewhere they stay, with a warning.
+// This file reads settings from environment variables. Env files, such as Docker's, leave quotes, comments and carriage returns
+// in the values. These are stripped where they cannot be intended, and otherwise kept with a warning.
 
 // osEnvironment returns the settings in the variables of this process.
 func osEnvironment() layer { return environment(os.Getenv) }
@@ -161,8 +161,8 @@ func variable(flag string) string {
 var otherVariable = regexp.MustCompile(`^SELKIE_(ADMIN_TOKEN|EVENT|MEMBER|INFORMED|LEASE_TOKEN|REAL|LONG|LARGE|UNSHARED|` +
 	`(\w+_)?(SERVICE_(HOST|PORT\w*)|PORT(_\d+_\w+)?))$`)
 
-// unknownVariables returns the variables that look like settings and are not. Each has the name that was probably
-// meant, or an empty one.
+// unknownVariables returns the variables that look like settings and are not. Each maps to the name that was probably meant, or
+// to "".
 func unknownVariables(environ []string) map[string]string {
 	names := cli.FlagNames(knownFlags())
 	meant := make(map[string]string)

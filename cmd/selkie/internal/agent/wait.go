@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
-// wait returns when the agent is to exit. It has left the cluster then. The admin endpoint serves already.
+// wait blocks until the agent has left the cluster and should exit. The admin endpoint must already be serving.
 func (g *agent) wait() error {
 	signals := g.signals
 	manager := &notifier{socket: os.Getenv(notifyVariable), log: g.log}
@@ -92,7 +92,8 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	// The protocol has a little less time, so that it can report that no member has acked.
 	ctx, cancel := context.WithTimeout(ctx, g.set.leaveLimit()+time.Second/4)
 	defer cancel()
-	// A voter can hand over its duties only while it is a member. That may take most of the time, because the group depends on it.
+	// A voter can hand over its Raft role only while it is a member. Leases depend on the handover, so it gets most of the
+	// timeout.
 	g.leases.close(g.set.leaveLimit() * 4 / 5)
 	if g.dns != nil {
 		_ = g.dns.Close() // A client tries again after silence, but may give up after SERVFAIL.

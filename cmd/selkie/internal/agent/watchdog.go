@@ -15,7 +15,7 @@ const (
 	watchdogProcessVariable = "WATCHDOG_PID"
 )
 
-// watchdogTime returns after how long a silence the service manager kills this process, or zero if it does not.
+// watchdogTime returns systemd's watchdog timeout for this process, or zero if the watchdog is off.
 func watchdogTime() time.Duration {
 	microseconds, err := strconv.ParseUint(os.Getenv(watchdogTimeVariable), 10, 53)
 	if pid := os.Getenv(watchdogProcessVariable); err != nil || (pid != "" && pid != strconv.Itoa(os.Getpid())) {
@@ -24,9 +24,9 @@ func watchdogTime() time.Duration {
 	return time.Duration(microseconds) * time.Microsecond
 }
 
-// feedWatchdog sends a notice four times within the limit, until the context ends. Before each one it calls
-// awaitProtocol, which returns once the goroutine of the protocol has answered. That waits neither for the network nor
-// for the disk, so only a stuck process falls silent.
+// feedWatchdog notifies systemd four times per limit, until ctx ends. Before each notification it calls awaitProtocol, which
+// returns once the protocol goroutine has answered. That goroutine never waits for the network or the disk, so only a stuck
+// process misses the deadline.
 func (n *notifier) feedWatchdog(ctx context.Context, limit time.Duration, awaitProtocol func()) {
 	if n.socket == "" || limit == 0 {
 		return
