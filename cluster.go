@@ -15,7 +15,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has the methods that say whether a node is ready, and with which it leaves its cluster.
+// This file holds the methods for checking a node's readiness and for leaving the cluster.
 
 // SetSeeds replaces [Config.Seeds] and [Config.Sources]. Members stay members. It returns an
 // error, and changes nothing, if a seed is no address, or if a source lacks its name or
@@ -32,17 +32,16 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // and for names and tags, if ten seconds pass without progress. If the member that has the maps goes down
 // during the copy, the node waits until that member returns or is forgotten.
 //
-// A node that finds no member with maps starts a new cluster, alone or together with other new nodes. By
-// default it does so when each address of each seed has refused a stream, was not found, or was silent for ten
-// seconds. Other errors of a lookup count as silence. [Config.StrictBootstrap] demands proof instead. If a
-// seed accepts streams but does not let the node join, it has another key, cluster or version, and the node is
-// not ready. Neither is a node on loopback whose seed is on another machine.
+// A node that finds no member with maps starts a new cluster, alone or together with other new nodes. By default it
+// does so when each address of each seed has refused a stream, was not found, or was silent for ten seconds. Other
+// errors of a lookup count as silence. [Config.StrictBootstrap] demands proof instead. If a seed accepts streams but
+// does not let the node join, the two differ in encryption key, cluster name or version, and the node is not ready.
+// Neither is a node on loopback whose seed is on another machine.
 //
-// Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a
-// certificate that it would refuse itself, or shares the port of a server that does not serve. A node that was
-// alone and calls [Node.Join] is not ready from the seed's answer until it has the members and the maps.
-// After a suspension of more than a minute, a node is not ready until it has asked the cluster which of its members
-// still exist, or for five seconds if nobody answers.
+// Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a certificate that it would
+// refuse itself, or shares the port of a server that is not running. A node that was alone and calls [Node.Join] is not ready
+// from the seed's answer until it has the members and the maps. After a suspension of more than a minute, a node is not ready
+// until it has asked the cluster which of its members still exist, or for five seconds if nobody answers.
 func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 
 // KnowsCluster returns nil if the node may conclude that a member, a service or a key which it lacks does not exist.
@@ -80,8 +79,8 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// isClosed reports whether Close was called. An error cannot tell, because the cause of a context may wrap the
-// ErrClosed of another node.
+// isClosed reports whether Close was called. Checking an error is not enough, because the cause of a context may wrap
+// the ErrClosed of another node.
 func (n *Node) isClosed() bool { return n.loop.Context().Err() != nil }
 
 // whyNotReady says why the node is not ready after a wait. A closed node no longer knows, so it returns the reason from
@@ -103,17 +102,16 @@ func (n *Node) Problems() []Problem {
 	return all
 }
 
-// Leave hands over what the node has accepted, and then announces that it leaves. The other members get
-// [EventLeft], not [EventDown]. From the call on, writes, broadcasts and new messages of others are refused,
-// and at its end the node takes no part, until it is closed or joins again.
+// Leave hands pending writes, broadcasts and answers over to other members, and then announces the node's departure.
+// The others get [EventLeft], not [EventDown]. Once Leave is called, writes, broadcasts and new incoming messages are
+// refused. After it returns, the node stays out of the cluster until it is closed or joins again.
 //
-// After nil, every active member has our broadcasts, and one that stays has the maps, if there is
-// one. If that is not confirmed in time, the node leaves all the same, and the error wraps
-// [ErrUnconfirmed]. Each of the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends
-// first, the announcement goes on, and that is an error if Leave had less than one LeaveTimeout in all.
-// So the node leaves even if the context has ended before the call.
-// Values of a map in [Config.Merge] are confirmed only by a member that has its function, too.
-// Leaving again does nothing, and reports the same handover.
+// If Leave returns nil, every active member has our broadcasts, and at least one remaining member, if any, has the
+// maps. If that is not confirmed in time, the node leaves all the same, and the error wraps [ErrUnconfirmed]. Each of
+// the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends first, the announcement goes on, and
+// that is an error if Leave had less than one LeaveTimeout in all. So the node leaves even if the context has ended
+// before the call. Values of a map in [Config.Merge] are confirmed only by a member that also has that map's merge
+// function. Leaving again does nothing, and reports the same handover.
 func (n *Node) Leave(ctx context.Context) error {
 	var d *identity.Departure
 	var isFirst bool
@@ -142,8 +140,8 @@ func (n *Node) Leave(ctx context.Context) error {
 	return err
 }
 
-// announceLeave returns when other members have heard that we leave, unless we have come back meanwhile.
-// If the context ends after the time limit, that is no error, because the leave has had its full time.
+// announceLeave returns when other members have heard that we leave, unless we have come back meanwhile. If the
+// context ends after the time limit, it returns nil, because the leave has had its full time.
 func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit time.Time) error {
 	done := make(chan struct{})
 	err := n.loop.DoErr(func() error {
@@ -183,10 +181,10 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 // arrive while the node runs. [Node.Sync] and [Node.Leave] wrap it.
 var ErrUnconfirmed = delivery.ErrUnconfirmed
 
-// Sync waits until all writes that this node has made to its maps are on its disk, if it has a
-// [Config.DataDir], and at another member, if there is an active one. After nil they survive a crash of
-// this node, and with a disk that of all members. A node that is not [Node.Ready] does not count as alone.
-// Values of a map in [Config.Merge] need a member that has its function, too.
+// Sync waits until all writes that this node has made to its maps are on its disk, if it has a [Config.DataDir], and
+// at another member, if there is an active one. If Sync returns nil, the writes survive a crash of this node or, with
+// a DataDir, a crash of all members. A node that is not [Node.Ready] does not count as alone. Values of a map in
+// [Config.Merge] need a member that also has that map's merge function.
 //
 // If the disk fails, the error has the reason. If the context ends before a member has confirmed the
 // writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before the call
@@ -222,8 +220,8 @@ func (n *Node) Sync(ctx context.Context) error {
 	}
 }
 
-// handOver waits until the other members have what we have accepted, for at most some time. It leaves a
-// quarter of the context's time for the goodbye.
+// handOver waits until other members have our pending writes, broadcasts and answers, but no longer than most. It
+// reserves a quarter of the context's remaining time for announcing the departure.
 func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	if n.wire.Foreign() {
 		return nil

@@ -45,7 +45,7 @@
 // those that join later. Package presence has a table whose entries vanish with their member, such as the
 // users that are connected to it.
 //
-// Members can divide keys, such as the IDs of users, among themselves. The way to a key's owner depends on who asks:
+// Members can divide keys, such as the IDs of users, among themselves. How to find a key's owner depends on who asks:
 //
 //	A caller of a service                 EndpointSet.ForKey, which skips the owners that cannot serve
 //	A caller over HTTP or gRPC            selkiehttp.Transport.Key or selkiegrpc.WithKey, which use ForKey

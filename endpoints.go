@@ -105,7 +105,7 @@ type endpointList struct {
 	owners    func() *endpointOwners
 }
 
-// newEndpointSet takes endpoints that are sorted by address. offering are the active members that offer the service.
+// newEndpointSet takes endpoints that are sorted by address. offering returns the active members that offer the service.
 func newEndpointSet(endpoints []Endpoint, troubled map[netip.AddrPort]catalog.Status, offering func() []*Member) EndpointSet {
 	if len(endpoints) == 0 {
 		return EndpointSet{}
@@ -140,7 +140,7 @@ func (s EndpointSet) Len() int { return len(s.list()) }
 func (s EndpointSet) All() []Endpoint { return slices.Clone(s.list()) }
 
 // Pick returns up to count different endpoints at random: the one to call, and those to try if it cannot be reached.
-// Each member comes once before any comes with a second instance.
+// No member appears twice until every member has appeared once.
 func (s EndpointSet) Pick(count int) []Endpoint {
 	all := s.list()
 	count = min(count, len(all))
@@ -162,8 +162,8 @@ func (s EndpointSet) Pick(count int) []Endpoint {
 	return append(picked, spare[:count-len(picked)]...)
 }
 
-// shuffled ranges over some endpoints in random order. It stores only the places that it has changed, so the first few
-// are cheap.
+// shuffled yields the endpoints in random order. It shuffles lazily and stores only the swapped positions, so taking
+// the first few is cheap.
 func shuffled(all []Endpoint) iter.Seq[Endpoint] {
 	return func(yield func(Endpoint) bool) {
 		swapped := make(map[int]int)
@@ -187,7 +187,7 @@ func shuffled(all []Endpoint) iter.Seq[Endpoint] {
 // belongs to the key's owner in [Node.OwnersOf], or to the next member in that order if the owner cannot serve. A stale
 // endpoint keeps its keys, and a member with the tag weight=0 gets none.
 //
-// The instances of one member divide its keys. Each member comes once before any comes with a second instance.
+// A member's keys are split among its instances. No member appears twice until every member has appeared once.
 func (s EndpointSet) ForKey(key string, count int) []Endpoint {
 	if s.shared == nil || count < 1 {
 		return nil
@@ -214,8 +214,8 @@ func (s EndpointSet) ForKey(key string, count int) []Endpoint {
 	return chosen
 }
 
-// rankInstances returns the endpoints of one member in the order of a key. That depends only on their ports and on IPs
-// other than the member's, so it survives a move of the member.
+// rankInstances sorts one member's endpoints by their rendezvous hash score for key, best first. An endpoint at the
+// member's own IP is hashed by its port alone, so the ranking stays the same if the member's IP changes.
 func rankInstances(instances []Endpoint, key string) []Endpoint {
 	if len(instances) == 1 {
 		return instances
@@ -240,7 +240,7 @@ func rankInstances(instances []Endpoint, key string) []Endpoint {
 	return ranked
 }
 
-// equal reports whether two sets have the same endpoints, and agree on every key.
+// equal reports whether two sets have the same endpoints, and map every key to the same ones.
 func (s EndpointSet) equal(other EndpointSet) bool {
 	if s.shared == nil || other.shared == nil || s == other {
 		return s == other
@@ -254,7 +254,7 @@ func (s EndpointSet) equal(other EndpointSet) bool {
 		})
 }
 
-// endpointOwners has the members of some endpoints, indexed for keys.
+// endpointOwners is the rendezvous hash table of the members behind a set of endpoints.
 type endpointOwners struct {
 	claims []claim // The claims are sorted by address, and the table refers to their positions.
 	table  rendezvous.Table
@@ -269,7 +269,7 @@ type claim struct {
 	weight    int
 }
 
-// newEndpointOwners gives each member the claim that it has in [Node.OwnersOf], so that callers and servers agree.
+// newEndpointOwners gives each member the same hash inputs as in [Node.OwnersOf], so that callers and servers agree.
 func newEndpointOwners(endpoints []Endpoint, offering []*Member) *endpointOwners {
 	o, places := &endpointOwners{claims: make([]claim, 0, len(endpoints))}, make(map[*Member]int, len(endpoints))
 	for i, e := range endpoints {

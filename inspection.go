@@ -124,8 +124,8 @@ func (n *Node) inspect(m delivery.Message) bool {
 	return true
 }
 
-// access says whom the node admits, and what it would do with a chain of certificates unless that is empty. It must
-// not be called on the loop.
+// access reports which encryption keys and certificates the node accepts and, if chain is not empty, whether it would
+// accept that certificate chain. It must not be called from the event loop.
 func (n *Node) access(chain []byte) (a inspect.Access, err error) {
 	err = n.loop.Do(func() { a.Keys, a.Retired = n.credentials.KeyNames(), n.credentials.Retired() })
 	for _, state := range []State{Down, Left} {

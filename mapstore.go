@@ -17,7 +17,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// sharedMaps connects the store of all maps to its readers, to the disk and to the problems.
+// sharedMaps connects the store of all maps to its readers, to the disk and to the node's problem list.
 type sharedMaps struct {
 	replicated *replication.Maps
 	cluster    replication.Cluster
@@ -39,8 +39,8 @@ type sharedMaps struct {
 	refusedAt time.Time
 }
 
-// An openMap is a map that the owner has asked for. While it has no entry it stays only as long as the owner
-// uses it, so that neither made-up names nor emptied maps fill memory.
+// An openMap is a map that the application has opened. An empty map is kept only while the application references it,
+// so that neither arbitrary names nor emptied maps fill memory.
 type openMap struct {
 	weak.Pointer[Map]
 	kept *Map
@@ -141,8 +141,8 @@ func (s *sharedMaps) wrongClock(of ID, ahead time.Duration) {
 		"so of two concurrent writes the earlier may win: look at how the clocks are synchronised", who, ahead.Abs().Hours(), direction))
 }
 
-// manyDeleted is the size of tombstones that is a problem. At a steady rate that fills their room in three days,
-// it leaves 18 hours to react.
+// manyDeleted is the total size of tombstones, in bytes, above which a problem is reported. If steady deletions would
+// reach the tombstone limit in three days, this leaves 18 hours to react.
 const manyDeleted = replica.MaxBytes / 4 * 3
 
 // diagnose reports maps that have outgrown a limit or are about to, or whose first copy is late

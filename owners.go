@@ -11,8 +11,8 @@ import (
 // its own keys move, and one that restarts at its address owns what it did before.
 //
 // Two tags matter. A member with the tag weight=2 owns twice as many keys as one without, and with
-// weight=0 it owns none. Any value but a whole number counts as 1, and its member logs a warning.
-// Owners have different values of the tag zone as far as there are enough.
+// weight=0 it owns none. Any value but a whole number counts as 1, and its member logs a warning. A key's owners have
+// different zone tags, provided that there are enough zones.
 //
 // Owners uses rendezvous hashing. It takes no lock. A drained member owns no keys, and [Node.OwnersOf]
 // chooses among the members of one service. [Node.WatchOwners] reports when keys move.
@@ -23,7 +23,7 @@ func (n *Node) Owners(key string, count int) []Member {
 	return n.members.owners.of(n.members.view()).owners(key, count)
 }
 
-// An ownerCache has the index of the view that was last asked for. Any goroutine may call it.
+// An ownerCache caches the owner index of the most recently queried view. It is safe for concurrent use.
 type ownerCache struct {
 	// includes chooses the members that may own keys. Its answer depends on the member alone.
 	includes func(*Member) bool
@@ -65,7 +65,7 @@ func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
 	return results
 }
 
-// An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
+// An ownerIndex is an immutable index of a view's possible key owners by zone and weight, so that lookups decode no tags.
 type ownerIndex struct {
 	view  *view
 	pages []rendezvous.Page // There is one element for each page of the view.

@@ -32,9 +32,9 @@ func (o Ownership) Owns(key string, count int) bool {
 	return o.includesSelf(o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count))
 }
 
-// Moved compares the first count owners of a key with those in an earlier snapshot. It returns the members that
-// have lost the key and those that have gained it, each with the most important one first. Both are empty if the
-// key has the same owners, in any order. This node has gained the key if one of to is [Member.Self].
+// Moved compares the first count owners of a key with those in an earlier snapshot. It returns the members that have
+// lost the key and those that have gained it, each with the most important one first. Both are empty if the key has
+// the same owners, in any order. This node has gained the key if a member in the result to has [Member.Self].
 //
 // Members are compared by their [ID]. So a member that has restarted at its address is in from with its old identity
 // and in to with its new one: it may lack the data of its keys.
@@ -75,7 +75,7 @@ func (o Ownership) without(owners []rendezvous.Candidate, other Ownership, other
 	return rest
 }
 
-// equal reports whether two snapshots have the same owners with the same claims, and so agree on every key.
+// equal reports whether two snapshots have the same owners with the same hash inputs, and so agree on every key.
 func (o Ownership) equal(other Ownership) bool {
 	if o.index == nil || other.index == nil {
 		return o.isEmpty() && other.isEmpty()
@@ -141,15 +141,15 @@ func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerInd
 	}
 }
 
-// While other members hold this node down, one of them stands in as the owner of each of its keys. The node learns of
-// that only afterwards, in one of two ways. Either it is told, with an EventRejoined. Or several members that it held down
-// come back, and it has had to refute an accusation since it lost them. One member does not count, because a verdict needs
-// two accusers.
+// While other members consider this node down, one of them stands in as the owner of each of its keys. The node
+// learns of that only afterwards, in one of two ways. Either it is told, with an EventRejoined. Or several members
+// that it considered down come back, and it has had to refute an accusation since it lost them. One member does not
+// count, because declaring a node down takes two accusers.
 //
-// The node never learns who the stand-ins were. But they are the members that it could not reach meanwhile, which come
-// back at about that time. If it was paused and missed nobody, they are all others.
+// The node never learns who the stand-ins were. But they are the members that it could not reach meanwhile, which
+// come back at about that time. If it was paused and lost contact with nobody, all other members count as stand-ins.
 
-// reunionTime is how long the members of the other side may take to come back.
+// reunionTime is how long the members on the other side of a healed partition may take to reappear.
 const reunionTime = time.Minute
 
 // standIns are the members that have owned the keys of this node during one absence. They never change.
@@ -167,7 +167,7 @@ type standInTracker struct {
 	returned map[swim.Addr]outage
 }
 
-// An outage is the time in which this node held a member down.
+// An outage is a period during which this node considered a member down.
 type outage struct{ began, ended time.Time }
 
 // follow compares two successive views, and returns the current stand-ins. index has the owners of the later view.

@@ -386,8 +386,8 @@ func (p *publisher) unlist(ids []ID) {
 	p.members.publish(d.done(), events)
 }
 
-// disown turns our own verdicts on some members into hearsay. The members went down while this node was away, so their
-// silence does not mean that it is cut off, and their endpoints are not kept as stale ones.
+// disown marks the failures of the given members as learnt by gossip, not observed. They went down while this node
+// was away, so their silence does not mean that it is cut off, and their endpoints are not kept as stale ones.
 func (p *publisher) disown(ids []ID) {
 	if len(ids) == 0 {
 		return

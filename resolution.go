@@ -18,22 +18,22 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file applies the rules of package catalog to the views of a node and to the evidence of its pings. The callers do
-// that work, and not the loop.
+// This file selects endpoints by applying the rules of package catalog to the node's member list and ping results.
+// The work runs on the callers' goroutines, not on the event loop.
 
-// reportTime is how long a report of the loop is used while the view stays the same.
+// reportTime is how long the event loop's report on the member list's completeness is cached while the view is unchanged.
 const reportTime = 100 * time.Millisecond
 
 // A resolutionCache has the latest resolution. Any goroutine may use it.
 type resolutionCache struct {
 	latest   atomic.Pointer[resolution]
 	renewing sync.Mutex
-	// version counts the changes of the evidence, and changed wakes those who wait for one.
+	// version counts the changes to the ping results, and changed wakes the goroutines that wait for a change.
 	version atomic.Uint64
 	changed loop.Notifier
 }
 
-// invalidate notes that the evidence of the pings has changed.
+// invalidate records that the ping results have changed.
 func (c *resolutionCache) invalidate() {
 	c.version.Add(1)
 	c.changed.Notify()
@@ -47,7 +47,7 @@ type resolution struct {
 	*listing
 }
 
-// A listing has the endpoints of all services for one view and one judgement of it.
+// A listing caches the endpoints of all services for one member list and one assessment of which members can serve.
 type listing struct {
 	index     *serviceIndex
 	judgement catalog.Judgement
@@ -108,8 +108,8 @@ func (n *Node) resolution() (*resolution, error) {
 	return r, nil
 }
 
-// reportForCallers is the node's report, except that a node which has left keeps its knowledge, because its program may
-// still have calls to finish. The loop calls it.
+// reportForCallers is like report, except that a node that has left still trusts its member list, because the
+// application may have calls to finish. It runs on the event loop.
 func (n *Node) reportForCallers() insight.Report {
 	if !n.core.Self().State.Active() && n.readiness.Standing().Stage == joining.Joined {
 		return insight.Report{Why: n.readiness.WhyUnjoined()}
@@ -117,7 +117,7 @@ func (n *Node) reportForCallers() insight.Report {
 	return n.report()
 }
 
-// renewListing returns the listing of an index. That is the previous one, which may be nil, if nothing has changed.
+// renewListing returns previous if it is still current, and otherwise a new listing for index. previous may be nil.
 func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evidence, now time.Time) *listing {
 	judgement := index.census().Judge(evidence, now)
 	if previous != nil && previous.index.view == index.view && judgement.Equal(previous.judgement) {
@@ -174,7 +174,7 @@ func (l *listing) choose(offers *offers) EndpointSet {
 	return newEndpointSet(endpoints, troubled, offers.members)
 }
 
-// troubleOf says why a set avoids the usable offers of a member, or why it should but cannot. It is empty otherwise.
+// troubleOf says why the set avoids a member's healthy instances, or uses them despite missed pings. Otherwise it returns "".
 func (s EndpointSet) troubleOf(member netip.AddrPort) string {
 	if s.shared == nil {
 		return ""
@@ -200,7 +200,7 @@ func (v *view) census() catalog.Census {
 	return census
 }
 
-// facts returns a member in the form that the rules need.
+// facts converts a member to the input of the endpoint selection rules in package catalog.
 func (m Member) facts() catalog.Member {
 	return catalog.Member{
 		Addr: m.Addr(), State: m.State, Since: m.Since, Self: m.Self, IsGone: m.Gone(),

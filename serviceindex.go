@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// A serviceCache has the index of the view that was last asked for. Any goroutine may call it.
+// A serviceCache caches the service index of the most recently queried view. It is safe for concurrent use.
 type serviceCache struct{ latest atomic.Pointer[serviceIndex] }
 
 // of returns the index of a view. It reads only the pages that the latest index does not have.
@@ -161,8 +161,8 @@ func (o *offers) sortHealthy(tokens serviceTokens) []Endpoint {
 	return all
 }
 
-// indexByName returns the index of the members, in which a unique name takes the place of the address. It reuses the
-// index of each page that has no namesakes.
+// indexByName builds the service's owner index, hashing each member by its name if that is unique, and otherwise by
+// its address. It reuses the cached index of each page in which no member has a duplicate name.
 func (o *offers) indexByName(v *view) *ownerIndex {
 	namesakes, pages := findNamesakes(o.members()), make([]rendezvous.Page, len(v.pages))
 	for i, part := range o.parts {
@@ -199,7 +199,7 @@ const (
 	ownsNothing                       // A younger member with the same name has replaced this one.
 )
 
-// findNamesakes returns the roles of the members that cannot own keys by their names because others have the same.
+// findNamesakes returns the roles of the members that cannot be hashed by name because another member shares that name.
 func findNamesakes(members []*Member) map[*Member]namesakeRole {
 	first, groups := make(map[string]*Member, len(members)), make(map[*Member][]*Member)
 	for _, m := range members {
@@ -226,7 +226,7 @@ func assignRoles(roles map[*Member]namesakeRole, group []*Member) {
 	}
 	var owners []*Member
 	for _, m := range group {
-		// A pod that has moved is back before its predecessor is down. That must not move the keys of all others.
+		// A rescheduled pod can rejoin before its predecessor is declared down. The overlap must not move other members' keys.
 		if m.State == Suspect && m.ID.Generation() < youngest {
 			roles[m] = ownsNothing
 		} else {
@@ -263,7 +263,7 @@ func (m Member) tokens() iter.Seq2[string, uint64] {
 	}
 }
 
-// with returns the tokens after the node has seen a member.
+// with returns t updated with any higher tokens that m announces. It does not modify t.
 func (t serviceTokens) with(m Member) serviceTokens {
 	var next serviceTokens
 	for name, token := range m.tokens() {
@@ -282,7 +282,7 @@ func (t serviceTokens) with(m Member) serviceTokens {
 	return next
 }
 
-// among returns the tokens of the services that some members still offer with a token. No other offer can come back.
+// among keeps only the services that one of members still offers with a token. The rest have no old offer left to fence.
 func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
 	if len(t) == 0 {
 		return nil
@@ -296,7 +296,7 @@ func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
 	return kept
 }
 
-// supersedes reports whether a later holder has offered a service.
+// supersedes reports whether a later lease holder has offered the service with a higher fencing token.
 func (t serviceTokens) supersedes(name string, token uint64) bool {
 	return token != 0 && token < t[name]
 }

@@ -20,8 +20,9 @@ type Service struct {
 	Addr netip.AddrPort
 	// Failure says why the service cannot take work, in at most 200 bytes. It is empty if it can.
 	Failure string
-	// Token is zero, or the fencing token of a lease that the service follows. An offer with a token is no endpoint once the
-	// caller has seen a higher token for that service, whatever has become of the newer offer. The module leader sets it.
+	// Token is zero, or the fencing token of the lease to which the service is tied. An offer with a token stops
+	// being an endpoint once the caller has seen a higher token for that service, whatever has become of the newer
+	// offer. The module leader sets it.
 	Token uint64
 	// Labels are up to eight words that are separated by commas, such as "blue,v2". Each has the form of a Name. Callers
 	// select the instances with a label as LABEL.NAME.
@@ -99,8 +100,8 @@ func (n *Node) Withdraw(name string) error {
 	return n.metadata.Withdraw(name)
 }
 
-// Drain asks the others for no new work: this member is no [Endpoint] and owns no key until [Node.Resume]. It still
-// probes, holds maps and answers requests. The reason is cut to 200 bytes, and may be empty.
+// Drain asks other members to stop sending new work: this member is not an [Endpoint] and owns no key until
+// [Node.Resume]. It still probes, holds maps and answers requests. The reason is cut to 200 bytes, and may be empty.
 //
 // Drain does not wait for the others, which learn of it within a second. To shut down without a failed request,
 // drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.Offer].
@@ -108,8 +109,8 @@ func (n *Node) Drain(reason string) error {
 	return n.metadata.Drain(reason)
 }
 
-// Resume ends a drain, if there is one. The tag weight has the program's own value again. The errors are those of
-// [Node.Offer].
+// Resume ends a drain, if there is one. It restores the weight tag to the value that the program set. The errors are
+// those of [Node.Offer].
 func (n *Node) Resume() error { return n.metadata.Resume() }
 
 // Endpoints returns the offers of a service that are [Member.Usable], sorted by address, in a new slice. It takes no
@@ -131,7 +132,7 @@ func (n *Node) OwnersOf(name, key string, count int) []Member {
 	return n.members.services.of(n.members.view()).owners(name, key, count)
 }
 
-// Services returns the services of the member sorted by name, also those that fail. The instances of one service
+// Services returns the services of the member sorted by name, including failing ones. The instances of one service
 // are sorted by address. Each address has an IP. Malformed tags are skipped.
 func (m Member) Services() iter.Seq[Service] {
 	return func(yield func(Service) bool) {

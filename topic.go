@@ -14,10 +14,9 @@ import (
 // too old to have topics.
 var ErrNoTopic = delivery.ErrNoTopic
 
-// A Topic carries the messages of one component of a program. They arrive only at the topic of the same name,
-// and never in [Node.Receive]. Each topic has queues of its own, with the limits of those of the node, so a
-// component that does not keep up with its messages delays no other. All share the room for answers, and
-// 16,384 requests that wait for one.
+// A Topic carries the messages of one component of a program. They arrive only at the topic of the same name, and never in
+// [Node.Receive]. Each topic has queues of its own, with the same limits as the node's, so a component that does not keep up with
+// its messages delays no other. All topics share the buffer for answers, and a limit of 16,384 unanswered requests.
 //
 // Its methods are those of a [Node], with the same promises, and may be called from any goroutine.
 type Topic struct {
@@ -31,9 +30,9 @@ type Topic struct {
 // any other member can send to it, also list it in [Config.Topics]. The empty name stands for the messages of the
 // node itself.
 //
-// A name may have 255 bytes, and a node 256 topics. Beyond that the methods of the topic return an error
-// that wraps [ErrTooBig] or [ErrFull], and Receive logs it and ends at once. With [WireFoca], which
-// has no topics, the error is errors.ErrUnsupported.
+// A name is limited to 255 bytes, and a node to 256 topics. Beyond that the methods of the topic return an error that
+// wraps [ErrTooBig] or [ErrFull], and Receive logs it and ends at once. With [WireFoca], which has no topics, the
+// error is errors.ErrUnsupported.
 func (n *Node) Topic(name string) *Topic {
 	if name == "" {
 		return n.plain

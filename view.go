@@ -164,7 +164,7 @@ func (d *draft) done() *view {
 
 var sparePages = sync.Pool{New: func() any { return new([pageSize + 1]Member) }}
 
-// sparePage returns a spare page with a copy of some members.
+// sparePage copies members into a page taken from the pool.
 func sparePage(members ...Member) []Member {
 	return append(sparePages.Get().(*[pageSize + 1]Member)[:0], members...)
 }
@@ -181,7 +181,7 @@ func (d *draft) copyPage(page int) {
 	}
 }
 
-// set replaces the member at an address, and returns the result. Since and Cause stay if identity and state do.
+// set stores m at its address, and returns the stored record. Since and Cause carry over if the ID and state are unchanged.
 func (d *draft) set(m Member) Member {
 	p, i, found := d.search(m.ID.Addr())
 	if found {
@@ -250,7 +250,7 @@ func (v *view) listsOthers() bool {
 }
 
 // moves finds out which former members are back under their names at other addresses, and returns their successors by
-// the old addresses. The given records count instead of those that the view has there.
+// the old addresses. The records in former override the view's records at those addresses.
 func (v *view) moves(former []Member) map[netip.AddrPort]Member {
 	names, given := make(map[string]bool), make(map[netip.AddrPort]bool)
 	var namesakes []Member

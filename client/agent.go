@@ -45,7 +45,7 @@ func (c *Client) Log(ctx context.Context, level slog.Level) (io.ReadCloser, erro
 	return c.open(ctx, http.MethodGet, "/api/v1/log?level="+url.QueryEscape(level.String()), nil)
 }
 
-// Keys returns the keys that an agent has or knows of. Other programs answer 501 to all methods about keys.
+// Keys returns the encryption keys that an agent has or knows of. Other programs answer 501 to all key methods.
 func (c *Client) Keys(ctx context.Context) (Keys, error) { return get[Keys](ctx, c, "/api/v1/keys") }
 
 // AddKey makes an agent accept another key. The key is a secret, so this fails without sending it unless

@@ -4,8 +4,8 @@
 // Names, tags, payloads and reasons come from other members and are returned as they are. Escape them
 // before you print them to a terminal.
 //
-// An older agent refuses what it lacks with the status 400, 404, 405 or 501, and leaves newer fields empty. With an agent of
-// release 0.4, [Client.WatchServices] ends after the first list.
+// An older agent rejects unsupported requests with the status 400, 404, 405 or 501, and leaves newer fields empty.
+// With an agent of release 0.4, [Client.WatchServices] ends after the first list.
 package client
 
 import (
@@ -49,7 +49,7 @@ type Client struct {
 	maxAnswer int // An answer, or a line of a stream, has at most this many bytes.
 }
 
-// maxAnswer limits one answer. All names and tags together have at most 128 MiB.
+// maxAnswer is the maximum size of a response in bytes. The names and tags of all members total at most 128 MiB.
 const maxAnswer = 512 << 20
 
 // New returns a client of the API at an endpoint, such as "unix:///run/selkie/7946.sock",
@@ -167,7 +167,7 @@ func checkOrigin(resp *http.Response, method, path string) error {
 	return nil
 }
 
-// checkText returns an error for a key or tag that JSON would change.
+// checkText returns an error for a key or tag that is not valid UTF-8, which JSON encoding would corrupt.
 func checkText(texts ...string) error {
 	if err := api.CheckText(texts...); err != nil {
 		return fmt.Errorf("client: %w", err)

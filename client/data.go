@@ -101,9 +101,9 @@ func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 	return c.write(ctx, name, writeOf(e), nil)
 }
 
-// WriteSync is [Client.Write] followed by [selkie.Node.Sync]. The timeout is at most an hour, and zero
-// means 10 seconds. After it the status is 504. The error wraps [errors.ErrUnsupported] if an agent is too
-// old to wait. In both cases the write is not undone.
+// WriteSync is [Client.Write] followed by [selkie.Node.Sync]. The timeout is at most an hour, and zero means 10
+// seconds. If it expires, the status is 504. The error wraps [errors.ErrUnsupported] if an agent is too old to wait.
+// In both cases the write is not undone.
 func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout time.Duration) error {
 	req := writeOf(e)
 	req.Sync = true

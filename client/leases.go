@@ -24,7 +24,7 @@ type Leader struct {
 	Voters []Voter `json:"voters"`
 	// Holders are sorted by lease. They are nil if they are unknown, and empty if no lease is held.
 	Holders []Holder `json:"holders"`
-	// Unavailable says, for people, why the holders are unknown. It is empty if a majority of the voters has answered.
+	// Unavailable explains why the holders are unknown. It is empty if a majority of the voters has answered.
 	Unavailable string `json:"unavailable,omitempty"`
 	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has met another group.
 	GrantsIn time.Duration `json:"-"`
@@ -37,7 +37,7 @@ type Tenure struct {
 	Holder
 	From  time.Time `json:"from"`
 	Until time.Time `json:"until,omitzero"` // Until is zero while the lease is held.
-	// BeganEarlier says that From is the election of Raft's leader, and that the lease was granted at some time before it.
+	// BeganEarlier means that the lease was granted before the current Raft leader was elected. From is then the election time.
 	BeganEarlier bool `json:"began_earlier,omitempty"`
 	// Expired says that the lease ended without a release, because its holder failed or was evicted.
 	Expired bool `json:"expired,omitempty"`
@@ -85,15 +85,15 @@ type Holder struct {
 	Token      uint64 `json:"token"`
 }
 
-// Holders is a value of [Client.WatchHolders].
+// Holders is one update from [Client.WatchHolders].
 type Holders struct {
 	// Holders are sorted by lease. They are nil if they are unknown, and empty if no watched lease is held.
 	Holders []Holder `json:"holders"`
-	// Unavailable says, for people, why the holders are unknown.
+	// Unavailable is a human-readable reason why the holders are unknown.
 	Unavailable string `json:"unavailable,omitempty"`
 }
 
-// A Claim is what a holder says with each request for a lease.
+// A Claim holds the parameters that a holder sends with each lease request.
 type Claim struct {
 	Lease  string
 	Holder string // The holder's name may have at most 100 bytes if the claim has a secret.
@@ -101,7 +101,7 @@ type Claim struct {
 	// release. Without a secret, anybody who has seen the holder's name can release the lease while the holder is working.
 	Secret string
 	// Services are offered by the agent for as long as the lease is renewed through it. Only their names and addresses count.
-	// While the agent or one of them is drained, the claim is not granted, and a holder gives way to a waiting contender.
+	// While the agent or one of the services is drained, the claim is not granted, and a holder gives way to a waiting contender.
 	Services []selkie.Service
 	// TTL is how long the lease outlives its holder, from 3 to 30 s. If zero, the agent's setting applies.
 	TTL time.Duration
@@ -111,15 +111,15 @@ type Claim struct {
 type Grant struct {
 	// Token is the fencing token. If a renewal returns another token, the lease was lost in between.
 	Token uint64
-	// ValidFor counts from before the call, so read the clock first. After a wait it may have passed already.
+	// ValidFor is measured from the start of the call, so read the clock before calling. After a wait it may have elapsed.
 	ValidFor time.Duration
 }
 
-// Leader returns the voters and the holders of leases. A missing majority is no error: the result then has
+// Leader returns the voters and the holders of leases. A missing majority is not an error: the result then has
 // Unavailable set. The agent may take three seconds to find that out.
 //
-// For this and the other methods about leases, the status is 404 if the agent is too old, and 501 for an agent
-// with the wire format of foca and for other programs than agents.
+// For this and the other methods about leases, the status is 404 if the agent is too old, and 501 for an agent with
+// the wire format of foca and for programs other than agents.
 func (c *Client) Leader(ctx context.Context) (Leader, error) {
 	return get[Leader](ctx, c, "/api/v1/leader")
 }
@@ -135,9 +135,9 @@ func (c *Client) FoundLeader(ctx context.Context, voters []string, force bool) e
 	return c.Call(ctx, http.MethodPost, "/api/v1/leader/found", api.FoundRequest{Voters: voters, Force: force}, nil)
 }
 
-// AcquireLease acquires a lease for a holder, or renews it. The agent never renews a lease by itself: call this
-// again every eighth of [Grant.ValidFor], and stop working when that time has passed since before the last
-// successful call. Choose a unique name for the holder, and a new one after each release.
+// AcquireLease acquires a lease for a holder, or renews it. The agent never renews a lease by itself: call this again
+// every eighth of [Grant.ValidFor], and stop working when that time has passed since the start of the last successful
+// call. Choose a unique name for the holder, and a new one after each release.
 //
 // If wait is not zero, the agent waits that long for the lease to become free. It may be at most a minute.
 //
@@ -199,8 +199,8 @@ func (c *Client) Evict(ctx context.Context, name string) (Holder, error) {
 	return onlyHolder(post[Holders](ctx, c, "/api/v1/leader/evict", api.EvictRequest{Lease: name}))
 }
 
-// HolderOf returns the holder of a lease from the agent's memory, or the zero Holder if the lease is free. That is a hint for
-// where to send a request, and no permission to work. The status is 503 if the holder is unknown.
+// HolderOf returns the holder of a lease from the agent's memory, or the zero Holder if the lease is free. That is a
+// hint for where to send a request, not permission to work. The status is 503 if the holder is unknown.
 func (c *Client) HolderOf(ctx context.Context, name string) (Holder, error) {
 	return onlyHolder(get[Holders](ctx, c, leasePath(name)))
 }

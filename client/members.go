@@ -40,14 +40,14 @@ func (c *Client) Tags(ctx context.Context) (map[string]string, error) {
 	return get[map[string]string](ctx, c, "/api/v1/tags")
 }
 
-// Versions returns the version of selkie in each member that tells it, by address. The member may take a
-// second to ask the others.
+// Versions returns the version of selkie on each member that reports one, by address. The member may take a second to
+// ask the others.
 func (c *Client) Versions(ctx context.Context) (map[string]string, error) {
 	return get[map[string]string](ctx, c, "/api/v1/versions")
 }
 
-// Ping returns the round trip to the member at addr, which is IP:port or an IP. The timeout must be
-// positive and at most an hour. After it the status is 504.
+// Ping returns the round trip to the member at addr, which is IP:port or an IP. The timeout must be positive and at
+// most an hour. If it expires, the status is 504.
 func (c *Client) Ping(ctx context.Context, addr string, timeout time.Duration) (time.Duration, error) {
 	pong, err := post[api.Pong](ctx, c, "/api/v1/ping", api.PingRequest{To: addr, TimeoutSeconds: timeout.Seconds()})
 	return duration(pong.RTTSeconds), err

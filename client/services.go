@@ -27,13 +27,13 @@ type Service struct {
 	// Stale says that the member is absent, but that the offer is listed with the usable ones because it probably works.
 	// Either its agent is restarting, or the answering member may be cut off and knows no other endpoint of the service.
 	Stale bool `json:"stale,omitempty"`
-	// Avoided says that the offer is usable but no endpoint, because its member does not answer the pings of the answering
+	// Avoided says that the offer is usable but gets no calls, because its member does not answer the pings of the answering
 	// member, several members suspect it, or its lease has had a later holder. Only a list of all offers includes it.
 	Avoided bool `json:"avoided,omitempty"`
 	// Silent says that the offer is an endpoint although its member does not answer pings, because too few others do. Only
 	// a list of all offers says so.
 	Silent bool `json:"silent,omitempty"`
-	// Token is the fencing token of the lease that the service follows, or zero.
+	// Token is the fencing token of the lease to which the service is tied, or zero.
 	Token uint64 `json:"token,omitempty"`
 	// Labels are the [selkie.Service.Labels] of the instance.
 	Labels string `json:"labels,omitempty"`
@@ -97,9 +97,9 @@ func (c *Client) Resume(ctx context.Context) (selkie.Member, error) {
 	return post[selkie.Member](ctx, c, "/api/v1/resume", nil)
 }
 
-// Register registers an instance of a service at an agent. Its name and its address identify it. Call Register again
-// within the TTL, which is from a second to 24 hours, or the instance stops being usable. Each call replaces the
-// failure and the labels. The status is 409 if the agent has too many instances, and 501 for other programs than agents.
+// Register registers an instance of a service at an agent. Its name and its address identify it. Call Register again within the
+// TTL, which is from a second to 24 hours, or the instance stops being usable. Each call replaces the failure and the labels. The
+// status is 409 if the agent has too many instances, and 501 for programs other than agents.
 func (c *Client) Register(ctx context.Context, s selkie.Service, ttl time.Duration) error {
 	if err := checkText(s.Failure); err != nil {
 		return err

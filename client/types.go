@@ -24,7 +24,7 @@ type Self struct {
 	Problems  []Problem      `json:"problems"`
 	// Incomplete, if set, says why the member does not know its cluster, so that it may lack members, services and keys.
 	Incomplete string `json:"incomplete,omitempty"`
-	// Transport is "udp" or "tcp". For a program that is no agent, it is empty without connections or a certificate.
+	// Transport is "udp" or "tcp". A program that embeds a node leaves it empty unless it has TCP connections or a certificate.
 	Transport string `json:"transport,omitempty"`
 	// CertificateExpiry is when the member's certificate or a CA above it expires. It is zero without TLS.
 	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
@@ -84,7 +84,7 @@ func duration(seconds float64) time.Duration {
 	return time.Duration(math.Round(seconds * float64(time.Second)))
 }
 
-// A Problem is a [selkie.Problem] of the member, or one of the agent around it.
+// A Problem is a [selkie.Problem] of the member, or a problem of the agent that runs the member.
 type Problem struct {
 	Kind  string    `json:"kind"`
 	Since time.Time `json:"since"`
@@ -177,7 +177,7 @@ type Reloaded struct {
 	Warnings []string `json:"warnings,omitempty"` // Warnings tell people of likely mistakes in settings, and of skipped seeds.
 }
 
-// Keys has the known keys of the cluster, and the key file of the agent.
+// Keys lists the cluster's known encryption keys, and names the agent's key file.
 type Keys struct {
 	File string `json:"file"`
 	Keys []Key  `json:"keys"`

@@ -16,13 +16,13 @@ const (
 // A broadcast costs two packets for every member, however little it carries. So the smaller the cluster is, the more
 // broadcasts all members of a table may send together before they pause for longer.
 const (
-	deliveryRate = 4800 // This limits the broadcasts in a second, multiplied by the members.
-	// Above maxDirect other members, a node relays more than about relayRate broadcasts a second, which takes longer than a pause.
+	deliveryRate = 4800 // A table's broadcasts may cause this many deliveries per second across the cluster.
+	// With over maxDirect other members, broadcasts beyond about relayRate a second are relayed, which is slower than pausing.
 	maxDirect = 40
 	relayRate = 24
 )
 
-// A pacer measures how far the broadcasts of all members are ahead of their rate. It allows a burst of one second.
+// A pacer is a rate limiter that counts the broadcasts of all members. It allows a burst of one second.
 type pacer struct{ due time.Time }
 
 // count notes a broadcast that was sent or received. others is the number of other members.
@@ -94,7 +94,7 @@ func (t *Table) announceAll(a *announcer) error {
 	}
 }
 
-// changesAfter returns the next broadcast. It is only a notice if the journal has already dropped some of the changes.
+// changesAfter returns the next broadcast. It carries only the version if the journal has already dropped some of the changes.
 func (t *Table) changesAfter(version uint64, limit int) delta {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// compareInterval is the time between two comparisons. They find a lost change that no later one reveals.
+	// compareInterval is how often versions are compared with a peer, to detect a lost change that no later change reveals.
 	compareInterval = 5 * time.Second
 	// keepHidden is how long the entries of a member that is down are kept, so that its return needs no whole copy.
 	keepHidden = 5 * time.Minute
@@ -99,7 +99,7 @@ func (t *Table) hear(theirs ...sighting) {
 	}
 }
 
-// digest returns a hash of positions that does not depend on their order. The numbers of the processes are random and odd,
+// digest returns a hash of positions that does not depend on their order. The process identifiers are random and odd,
 // so each version changes the sum, and several changes cancel out only by chance.
 func digest(known []sighting) (sum uint64) {
 	for _, s := range known {

@@ -135,8 +135,8 @@ func (t *Table) takeBroadcast(r *replica, d delta) {
 	}
 }
 
-// hasRoom reports whether the table stays within its ceiling with the entries that the sender of a delta has. During a copy a
-// replica can also have as many outdated entries. The mutex is held.
+// hasRoom reports whether all entries of the delta's sender fit within the table's hard size limit. A replica may
+// reach twice the per-member limit, because it keeps outdated entries during a full copy. The mutex is held.
 func (t *Table) hasRoom(r *replica, d delta) bool {
 	return t.view.size-r.size+d.size <= t.limits.ceiling && r.size <= 2*t.limits.own
 }

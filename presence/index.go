@@ -49,7 +49,7 @@ func (x *keyIndex) remove(key string) {
 	}
 }
 
-// from yields the keys in order, beginning with the first that is not less than a key.
+// from yields the keys in order, beginning with the first that is not less than the argument.
 func (x *keyIndex) from(first string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if len(x.blocks) == 0 {

@@ -6,7 +6,7 @@ import (
 	"sort"
 )
 
-// A position says how far the changes of one process go.
+// A position identifies a point in the change log of one process.
 type position struct {
 	process uint64 // The number is random and never zero. A member's ID would not do, as it can change while the process runs.
 	version uint64 // The version counts the changes.
@@ -20,7 +20,7 @@ type journal struct {
 	horizon uint64 // The latest deletion that was dropped had this version.
 }
 
-// A line keeps its version when its record is replaced, so that the lines stay sorted.
+// A line is one journal slot. It keeps its version when its record is replaced, so that the lines stay sorted.
 type line struct {
 	version uint64
 	record  *record
@@ -65,7 +65,7 @@ func (j *journal) compact(deletions int) {
 	j.lines = kept
 }
 
-// notice returns a delta without changes. It makes the readers that are behind ask for them.
+// notice returns an empty delta with the current version, which prompts lagging readers to fetch what they lack.
 func (j *journal) notice() delta {
 	return delta{process: j.process, after: j.version, through: j.version, latest: j.version}
 }

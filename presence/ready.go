@@ -14,9 +14,9 @@ const readyInterval = 20 * time.Millisecond
 
 var errNotCopied = errors.New("they have not arrived yet")
 
-// Ready returns nil if the node is ready and knows its cluster, and the table has the entries of all members that the node holds to
-// be active. Otherwise the error says what is missing. The entries that have arrived can be read meanwhile. Members that have
-// not opened the table, such as agents, count as having no entries.
+// Ready returns nil if the node is ready and knows its cluster, and the table has the entries of all members that the
+// node considers active. Otherwise the error says what is missing. The entries that have arrived can be read
+// meanwhile. Members that have not opened the table, such as agents, count as having no entries.
 //
 // [selkie.Node.KnowsCluster] says when a node knows its cluster. In a partition, Ready returns nil again when the other side
 // has been declared down.

@@ -6,7 +6,7 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// maxWaitingRequests is how many requests wait for their answers before they delay the broadcasts.
+// maxWaitingRequests is how many requests can be queued before they block the handling of incoming broadcasts.
 const maxWaitingRequests = 1024
 
 // receive handles the messages of the topic, until the node is closed. Requests have a goroutine of their own, because

@@ -119,7 +119,7 @@ func open(node *selkie.Node, name string, sizes limits) (*Table, error) {
 		journal:       newJournal(),
 		replicas:      make(map[netip.AddrPort]*replica),
 	}
-	// This tells the members that have asked before that we now have the table.
+	// Announce the table to members that requested its entries before we opened it.
 	err := t.topic.Broadcast(t.journal.notice().encode())
 	if err != nil {
 		return nil, fmt.Errorf("presence: cannot open the table %q: %w", name, err)
@@ -143,10 +143,10 @@ func open(node *selkie.Node, name string, sizes limits) (*Table, error) {
 // Set adds or replaces an entry of this member. It copies the value, and does not wait for the network. Other members may
 // skip a value that is soon replaced, but they get the last one.
 //
-// A key may have 255 bytes and a value 16 KiB, or the error wraps [selkie.ErrTooBig]. The entries of one member may have
-// 16 MiB and the table 256 MiB, where an entry counts as 64 bytes more than its key and value. A call that would grow
-// either beyond that returns an error that wraps [selkie.ErrFull]. The other errors are [selkie.ErrLeft] and
-// [selkie.ErrClosed]. After an error nothing has changed.
+// A key is limited to 255 bytes and a value to 16 KiB, or the error wraps [selkie.ErrTooBig]. The entries of one
+// member are limited to 16 MiB and the table to 256 MiB, where an entry counts as 64 bytes more than its key and
+// value. A call that would grow either beyond that returns an error that wraps [selkie.ErrFull]. The other errors are
+// [selkie.ErrLeft] and [selkie.ErrClosed]. After an error nothing has changed.
 func (t *Table) Set(key string, value []byte) error {
 	switch {
 	case isDone(t.node.Done()):
@@ -158,7 +158,7 @@ func (t *Table) Set(key string, value []byte) error {
 	case len(value) > maxValue:
 		return limitError{selkie.ErrTooBig, "a value", maxValue}
 	}
-	next := &record{key: strings.Clone(key), value: copyValue(value)} // The key may be a part of a large text.
+	next := &record{key: strings.Clone(key), value: copyValue(value)} // The key may be a slice of a large string.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old := t.own.entries[key]
@@ -291,7 +291,7 @@ func (t *Table) count() (entries int) {
 	return entries
 }
 
-// shares yields the shares that are shown, including our own. The mutex is held.
+// shares yields each member's set of entries, including our own, unless it is hidden from readers. The mutex is held.
 func (t *Table) shares(yield func(*share) bool) {
 	if t.own.isShown && !yield(t.own) {
 		return

@@ -31,7 +31,7 @@ type delta struct {
 	changes        []record
 }
 
-// answers reports whether a page starts a copy or continues at a cursor, and makes progress unless it is the last.
+// answers reports whether d is a valid reply: it starts a full copy or continues at asked, and advances unless it is last.
 func (d delta) answers(asked cursor) bool {
 	isConnected := d.after == 0 || position{d.process, d.after} == asked.position
 	return isConnected && (d.through > d.after || d.through == d.latest)
@@ -95,7 +95,7 @@ func decodeFetchRequest(b []byte) (fetchRequest, error) {
 	return q, r.end()
 }
 
-// A comparison asks a member for the positions that it knows, unless their digest equals the sender's.
+// A comparison asks a member which version it has of each member's entries, unless its digest equals the sender's.
 type comparison struct {
 	sender position
 	digest uint64

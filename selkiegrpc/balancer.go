@@ -18,16 +18,16 @@ import (
 type contextKey struct{}
 
 // WithKey returns a context whose calls go to the first endpoint of [selkie.EndpointSet.ForKey]. If the connection to
-// that endpoint has failed, they go to the second or third. An attempt that gets no answer fails only after gRPC's connect
-// timeout, which grpc.WithConnectParams sets. An empty key stands for none.
+// that endpoint has failed, they go to the second or third. An attempt that gets no answer fails only after gRPC's
+// connect timeout, which grpc.WithConnectParams sets. An empty key is the same as no key.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, contextKey{}, key)
 }
 
-// maxTries is how many endpoints a key has.
+// maxTries is how many endpoints a call with a key may try.
 const maxTries = 3
 
-// gRPC finds a policy only by its name, and allows its registration only here.
+// gRPC looks up balancing policies by name, and requires them to be registered during init.
 func init() { balancer.Register(policy{}) }
 
 // policy sends a call to the owner of its key, or else to an endpoint with few open calls.
@@ -60,7 +60,7 @@ func (r router) UpdateClientConnState(state balancer.ClientConnState) error {
 	if latest, ok := state.ResolverState.Attributes.Value(routesKey{}).(routes); ok {
 		latest.arrived.Store(true)
 		r.parent.routes.Store(&latest)
-		// With HTTPS_PROXY, gRPC has given all endpoints the address of the proxy, which makes them one.
+		// With HTTPS_PROXY, gRPC has given all endpoints the address of the proxy, which would merge them into one.
 		state.ResolverState.Endpoints = endpointsOf(latest.set)
 	}
 	// A service config can then ask for gRPC's health checks.
@@ -97,7 +97,7 @@ func (c *routingConn) UpdateState(state balancer.State) {
 	c.ClientConn.UpdateState(state)
 }
 
-// A picker chooses the connection for each call. Only its turn changes.
+// A picker chooses the connection for each call. Only the round-robin counter, turn, is mutable.
 type picker struct {
 	routes
 	load        *load

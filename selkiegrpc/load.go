@@ -21,7 +21,7 @@ type load struct {
 	failed map[target]bool // The latest call to each of these targets failed.
 }
 
-// choose returns the address at the index first, or one of the next if that has fewer open calls of a method.
+// choose returns the address with the fewest open calls of method, among up to maxChoices starting at index first.
 //
 // An endpoint that fails at once always looks idle. So an endpoint whose latest call failed never takes the turn of another. Its
 // own turns show when it has recovered.

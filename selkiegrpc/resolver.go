@@ -119,7 +119,7 @@ func (f *follower) run(ctx context.Context, checkPolicy bool) {
 	}
 	for set := range f.node.WatchEndpoints(ctx, f.service) {
 		attached := attributes.New(routesKey{}, routes{service: f.service, set: set, arrived: &f.arrived})
-		// An error only repeats that the set is empty, and the watch has the next set without being asked.
+		// An error would only mean that the set is empty. No retry is needed, because the watch delivers the next set.
 		_ = f.conn.UpdateState(resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attached})
 		// UpdateState has waited for the policy. Another policy cannot be made to refuse only the calls that have a key.
 		if checkPolicy && !f.arrived.Load() && ctx.Err() == nil {
@@ -137,7 +137,7 @@ type (
 
 func endpointsOf(set selkie.EndpointSet) (endpoints []resolver.Endpoint) {
 	for _, e := range set.All() {
-		// gRPC takes the address of a restarted member for a new one, and so does not wait for its backoff.
+		// The generation makes gRPC treat a restarted member's address as new, so it reconnects without backoff.
 		address := resolver.Address{Addr: e.Addr.String(), Attributes: attributes.New(generationKey{}, e.Member().ID.Generation())}
 		endpoints = append(endpoints, resolver.Endpoint{Addresses: []resolver.Address{address}})
 	}

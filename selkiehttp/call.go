@@ -43,7 +43,7 @@ func (c *call) finish() {
 	c.cancel(nil)
 }
 
-// explain replaces an error if the watcher has caused it, because net/http may only say that the request was cancelled.
+// explain returns the real cause if the call was cancelled because its member is down. net/http may report only "canceled".
 func (c *call) explain(err error) error {
 	if cause := context.Cause(c.ctx); errors.Is(cause, errDown) {
 		return cause

@@ -24,8 +24,8 @@ type load struct {
 
 // preferIdle takes endpoints in random order, and moves the one with the fewest unanswered requests to the front.
 //
-// An endpoint that fails at once always looks idle. So an endpoint whose latest request failed never moves forward: it gets at
-// most the share that chance gives it, and that share also shows when it has recovered.
+// An endpoint that fails at once always looks idle. So an endpoint whose latest request failed never moves forward:
+// it gets at most its random share of the requests, which also reveal when it has recovered.
 func (l *load) preferIdle(endpoints []selkie.Endpoint) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

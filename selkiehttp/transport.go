@@ -26,18 +26,18 @@ const maxTries = 3
 // A Transport is an [http.RoundTripper] that chooses an endpoint of [selkie.Node.Resolve] for each request.
 //
 // A request without a key goes to the endpoint with the fewest unanswered requests, of up to eight that are drawn at
-// random. An endpoint whose latest request failed, with an error or a status from 400, gets at most an even share.
-// A server that cannot work should say so with [selkie.Service.Failure].
+// random. An endpoint whose latest request failed, with an error or a status of 400 or above, gets at most an even
+// share. A server that cannot work should say so with [selkie.Service.Failure].
 //
 // If the Transport cannot connect, it tries up to two other endpoints. That includes an idempotent request which
-// net/http repeats because a kept connection broke. No other request is sent twice.
+// net/http repeats because a keep-alive connection broke. No other request is sent twice.
 //
 // A request, and the body of its response, end with an error within a second after the endpoint's member is declared
 // down. They go on if the endpoint is [selkie.Endpoint.Stale] or was so in the last 30 seconds, and if the member is
 // [selkie.Member.Gone], because a server can outlive its agent.
 //
-// The host LABEL.NAME.selkie.internal selects the instances with a label. Any other host that is no valid service name,
-// such as one with a dot or a port, is requested as usual, and so is localhost. Redirects to other sites therefore work.
+// The host LABEL.NAME.selkie.internal selects the instances with a label. Any other host that is not a valid service name, such
+// as one with a dot or a port, is requested as usual, and so is localhost. Redirects to other sites therefore work.
 //
 // A Transport may be used by any goroutine, and must not be changed or copied after its first use.
 type Transport struct {
@@ -52,8 +52,8 @@ type Transport struct {
 	// after two seconds and a TLS handshake after ten, and keeps 100 idle connections to each endpoint for 90 seconds.
 	// A dialer of your own needs its own timeout.
 	//
-	// Endpoints are dialled without a proxy. With https, a certificate must be valid for the service's name, unless Base
-	// sets another ServerName. A Base of another type than [*http.Transport] has to arrange both itself.
+	// Endpoints are dialled without a proxy. With https, a certificate must be valid for the service's name, unless
+	// Base sets another ServerName. A Base that is not an [*http.Transport] has to arrange both itself.
 	Base http.RoundTripper
 
 	senders senders

@@ -50,7 +50,7 @@ func (w *watcher) forget(c *call) {
 	delete(w.calls, c)
 }
 
-// review ends the calls that are lost, and schedules the next review if any call remains.
+// review ends the calls that will never be answered, and schedules the next review if any call remains.
 func (w *watcher) review(node *selkie.Node) {
 	w.mu.Lock()
 	calls := slices.Collect(maps.Keys(w.calls))
@@ -101,13 +101,13 @@ func findLost(node *selkie.Node, calls []*call) (lost []*call) {
 	return lost
 }
 
-// isSilentAndDown reports whether a member is down without a word from its machine. If only its process is gone, the
-// machine has closed the connections of that process, and those that remain lead to a server beside a killed agent.
+// isSilentAndDown reports whether a member is down and its machine has not responded at all. If only the process
+// died, the OS has closed its connections, so any that remain lead to a server that has outlived its agent.
 func isSilentAndDown(m selkie.Member) bool { return m.State == selkie.Down && !m.Gone() }
 
-// mayStillServe reports whether a server may still run at an address although its member is down. That is
-// so if the address is still an endpoint. A drained or failing offer never is one, so the other endpoints of its service
-// show whether the node may be cut off: it then keeps them although their members are not alive.
+// mayStillServe reports whether a server may still run at an address although its member is down. That is so if the
+// address is still an endpoint. A drained or failing offer is never an endpoint, so the other endpoints of its
+// service show whether the node may be cut off: it then keeps them although their members are not alive.
 func mayStillServe(node *selkie.Node, m selkie.Member, at netip.AddrPort) bool {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel() // Resolve then never waits.

@@ -1,6 +1,6 @@
-// Package api has the bodies of the admin API that package client does not export: requests, and answers
-// that it returns as plain values. Programs rely on their keys. It also has the rules for requests, which
-// the server, the client and the commands share.
+// Package api has the bodies of the admin API that package client does not export: requests, and answers that it
+// returns as plain values. Programs rely on their JSON field names. It also has the rules for requests, which the
+// server, the client and the commands share.
 package api
 
 import (
@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// MaxPayload is the largest payload for another member.
+// MaxPayload is the maximum size in bytes of a payload that the API sends to another member.
 const MaxPayload = 1 << 20
 
 type JoinRequest struct {
@@ -41,8 +41,8 @@ type QueryRequest struct {
 	TimeoutSeconds float64           `json:"timeout_seconds"`
 }
 
-// All is the To of a query to all members, or to all with its Tags. An agent of release 0.2 refuses it. That
-// protects a query with Tags, which such an agent would send to everybody.
+// All is the value of QueryRequest.To that selects all members, or all that match Tags. An agent of release 0.2
+// rejects it, which keeps that agent from ignoring Tags and sending the query to every member.
 const All = "*"
 
 type PingRequest struct {
@@ -64,7 +64,7 @@ type DrainRequest struct {
 	Reason string `json:"reason"`
 }
 
-// A Drained answers a DrainRequest, in one object with the member.
+// A Drained is the response to a DrainRequest. Its fields are merged into the member's JSON object.
 type Drained struct {
 	Saved bool `json:"saved"`
 }
@@ -110,7 +110,7 @@ type NewKeyRequest struct {
 	Force bool   `json:"force,omitempty"` // Force accepts the key although it was retired.
 }
 
-// An AccessRequest asks all members whom they admit. Without a key or a certificate, their answers are compared.
+// An AccessRequest asks all members which credentials they accept. If it names none, their answers are compared.
 type AccessRequest struct {
 	RefusesKey         string  `json:"refuses_key,omitempty"`         // The key is given by its ID.
 	RefusesCertificate string  `json:"refuses_certificate,omitempty"` // The certificate and its CAs are in PEM format.

@@ -159,7 +159,7 @@ func (f *fields) take(name string, value json.RawMessage) error {
 	return store(field, value, f.places[field])
 }
 
-// store decodes the value of a field. A null leaves the place as it is.
+// store decodes a field's value into the pointer place. A JSON null leaves the destination unchanged.
 func store(field string, value json.RawMessage, place any) error {
 	if err := checkElements(field, value, place); err != nil {
 		return err
@@ -269,7 +269,7 @@ func isUnicode(value []byte) bool {
 	}
 }
 
-// kindFor returns what JSON calls the values that fit into a place.
+// kindFor describes the JSON type that can be decoded into the pointer place.
 func kindFor(place any) string {
 	switch place.(type) {
 	case *string, **string:

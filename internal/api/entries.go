@@ -51,7 +51,7 @@ func (r *WriteRequest) check(f *fields) error {
 		r.Key = string(r.KeyBytes)
 	}
 	if r.Deleted {
-		// An entry that a client has read and now deletes has its value. A text alone was written by hand.
+		// A client may delete an entry by sending it back as read, with its value. value_text alone suggests a mistake.
 		if len(r.Value) == 0 && r.ValueText != nil && *r.ValueText != "" {
 			return errors.New("deleted is true, and there is a value: give one of them")
 		}

@@ -18,7 +18,7 @@ const (
 	MaxLeaseWait     = time.Minute
 )
 
-// MaxLeaseServices is how many services may follow one lease.
+// MaxLeaseServices is how many services may be tied to one lease.
 const MaxLeaseServices = 16
 
 // A FoundRequest founds the group that grants leases.
@@ -69,7 +69,7 @@ func (r *FoundRequest) check(f *fields) error {
 	return f.onlyKnown()
 }
 
-// The holder is not trimmed, because two holders must never become one.
+// The holder's name is not trimmed, because two distinct names must never count as the same holder.
 func (r *AcquireRequest) check(f *fields) error {
 	switch err := cmp.Or(f.onlyKnown(), f.require("holder"), checkSecret(f, r.Secret), checkServices(r.Services)); {
 	case err != nil:

@@ -11,9 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// Addressed returns the addresses that a text stands for, at least one, or nothing if the text is no IP
-// address. An address without a port has the default one. If that is not listed, it stands for all listed
-// addresses with its IP.
+// Addressed returns the addresses that text refers to, or nil if it is not an IP address. A missing port means the
+// default port. If listed lacks that address but has others with the same IP, Addressed returns those instead.
 func Addressed(text string, listed iter.Seq[netip.AddrPort]) []netip.AddrPort {
 	parsed, err := input.ParseAddress(text, 0)
 	at, isIP := parsed.Literal()
@@ -39,14 +38,13 @@ func Addressed(text string, listed iter.Seq[netip.AddrPort]) []netip.AddrPort {
 	return others
 }
 
-// An uncarried error says what the API cannot carry, though a node can.
+// An uncarried error describes a value that a node accepts but the HTTP API cannot represent.
 type uncarried string
 
 func (u uncarried) Error() string { return string(u) }
 func (uncarried) Unwrap() error   { return errors.ErrUnsupported }
 
-// CheckMapName refuses the names that no segment of a path can have. The error wraps
-// [errors.ErrUnsupported].
+// CheckMapName refuses map names that cannot be a URL path segment. The error wraps [errors.ErrUnsupported].
 func CheckMapName(name string) error {
 	switch name {
 	case "":
@@ -57,7 +55,7 @@ func CheckMapName(name string) error {
 	return nil
 }
 
-// CheckText refuses a key or a tag that JSON would change. The error wraps [errors.ErrUnsupported].
+// CheckText refuses a key or a tag that is not valid UTF-8, which JSON requires. The error wraps [errors.ErrUnsupported].
 func CheckText(texts ...string) error {
 	for _, text := range texts {
 		if !utf8.ValidString(text) {

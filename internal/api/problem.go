@@ -1,6 +1,6 @@
 package api
 
-// The kinds of problems that only an agent has. They continue the kinds of a node.
+// These kinds of problems are reported only by an agent, in addition to the values of selkie.ProblemKind.
 const (
 	// ProblemToken means that a token file is unusable, so the previous token is still in force.
 	ProblemToken = "token"

@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// A checked request has rules beyond the types of its fields. check also brings it into one form: texts
-// become bytes, and spaces around addresses and ids are dropped.
+// A checked request has rules beyond the types of its fields. check also normalizes it: texts become bytes, and
+// spaces around addresses and ids are dropped.
 type checked interface{ check(*fields) error }
 
 func (f *fields) has(name string) bool    { return f.given[name] != nil && !f.isNull(name) }
@@ -125,7 +125,7 @@ func (r *ForgetRequest) check(f *fields) error { return f.requireWord("addr", &r
 func (r *KeyRequest) check(f *fields) error    { return f.requireWord("id", &r.ID) }
 func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.Key) }
 
-// The answer to a misspelt or empty question could be taken for the proof that access has ended.
+// Validation is strict, because the answer to a misspelt or empty request could be mistaken for proof of a revocation.
 func (r *AccessRequest) check(f *fields) error {
 	if err := f.onlyKnown(); err != nil {
 		return err

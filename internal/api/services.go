@@ -50,7 +50,7 @@ type Changed struct {
 }
 
 func (r *RegisterRequest) check(f *fields) error {
-	// Somebody who sends a health check, as other registries allow, must learn that it would never run.
+	// Other registries accept a health check here. Reject unknown fields, so that one is not silently ignored.
 	if err := cmp.Or(f.onlyKnown(), f.requireInstance(&r.Service, &r.Addr), f.require("ttl_seconds")); err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ var NoEvidence = new(Evidence)
 type Finding struct {
 	// Silent is when the member was found not to answer, or zero.
 	Silent swim.Instant
-	// Answered is when the latest ping was sent that the member has answered, or zero.
+	// Answered is the send time of the latest ping that the member answered, or zero.
 	Answered swim.Instant
 	// SeemsReachable says that the node pings the member, and has not missed two answers in a row.
 	SeemsReachable bool
@@ -87,7 +87,7 @@ type Judgement struct {
 	restarting map[netip.AddrPort]bool
 }
 
-// Judge returns the judgement of a node at one moment.
+// Judge combines the absent members with the ping results to assess which members can serve at the time now.
 func (c Census) Judge(e *Evidence, now time.Time) Judgement {
 	j := Judgement{census: c, evidence: e, restarting: make(map[netip.AddrPort]bool)}
 	for at, m := range c {
@@ -103,7 +103,7 @@ func (j Judgement) Equal(other Judgement) bool {
 	return j.evidence == other.evidence && maps.Equal(j.restarting, other.restarting)
 }
 
-// A Status says what becomes of an offer.
+// A Status says whether callers are sent to a service instance (an offer), and why.
 type Status uint8
 
 // An offer has one of these statuses.
@@ -119,7 +119,7 @@ const (
 // IsEndpoint reports whether callers are sent to an offer.
 func (s Status) IsEndpoint() bool { return s == Usable || s == Stale || s == Kept }
 
-// Trouble says what is wrong with the member of a usable offer, for people. It is empty if nothing is.
+// Trouble returns a human-readable reason why the member behind a healthy offer seems unreachable, or "".
 func (s Status) Trouble() string {
 	switch s {
 	case Kept:
@@ -199,8 +199,8 @@ func (j Judgement) mayOnlySeemAbsent(at netip.AddrPort) bool {
 	return j.evidence.Findings[at].Silent != 0 || m.IsRestarting(j.evidence.CutOff)
 }
 
-// avoidAccused applies rule E4. Silent members do not count among the half that remains. Lost packets and
-// broken links get healthy members accused, so a suspect stays while it answers this node.
+// avoidAccused applies rule E4: it excludes suspects with several accusers if half of the endpoints remain, not counting silent
+// ones. Lost packets and broken links get healthy members accused, so a suspect stays while it answers this node.
 func (j Judgement) avoidAccused(offers []Member, statuses []Status) {
 	var accused []int
 	listed, silent := 0, 0

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// maxPeriods is how many periods an [Activity] keeps.
+// maxPeriods is how many periods of failure, outage or drain an [Activity] keeps.
 const maxPeriods = 1024
 
 // An Activity records when endpoints failed, when services had no usable endpoint, and when members were drained. Unlike
@@ -36,7 +36,7 @@ const (
 	outage  = "outage"
 )
 
-// Note takes the new record of a member, with its offers and its drain. A record with only an address forgets the member.
+// Note records a member's current services and drain state. Passing a Member with only Addr set forgets that member.
 func (a *Activity) Note(now time.Time, m Member) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -87,8 +87,8 @@ func troublesOf(m Member) (all []period) {
 	return all
 }
 
-// recount replaces the offers of a member in the tallies. An outage begins when a service loses its last usable endpoint,
-// so a service that is only starting has none. Nor has one that is drained everywhere.
+// recount replaces the offers of a member in the tallies. An outage begins when a service loses its last usable
+// endpoint, so a service that is only starting has no outage, and neither does a fully drained one.
 func (a *Activity) recount(old, current []Offer, now time.Time) {
 	before := make(map[string]Tally)
 	add := func(offers []Offer, n int) {
@@ -135,7 +135,7 @@ func (a *Activity) end(s subject, now time.Time) {
 	}
 }
 
-// outcome returns the word for a service whose periods have all ended. They also end when its endpoints are taken away.
+// outcome labels a service whose troubles have ended: "recovered", or "not served" if no endpoint is left to take calls.
 func (a *Activity) outcome(service string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -19,7 +19,7 @@ const (
 	maxShownBinary = 24
 )
 
-// A MapList has the first maps of a cluster, sorted by name.
+// A MapList lists up to maxMaps shared maps of a cluster, sorted by name.
 type MapList struct {
 	Maps []Map `json:"maps"`
 	More int   `json:"more"` // This many maps are left out.
@@ -107,7 +107,7 @@ func isBinary(value []byte) bool {
 	return !utf8.Valid(value) || slices.ContainsFunc(value, func(b byte) bool { return b < ' ' && !strings.ContainsRune("\a\t\n\r\x1b", rune(b)) })
 }
 
-// Lines returns a text with its line breaks, and with escapes for all else that cannot be printed.
+// Lines escapes all unprintable characters in text except newlines.
 func Lines(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {

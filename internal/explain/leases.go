@@ -57,7 +57,7 @@ func (t Tenure) Length(now time.Time) string {
 	return span(now.Sub(t.From))
 }
 
-// shown returns the leases with the first holders, and the age of each.
+// shown returns a copy for display, with at most maxHolders holders and how long each has held its lease.
 func (l *Leases) shown(now time.Time) *Leases {
 	if l == nil {
 		return nil
@@ -75,7 +75,7 @@ func (l *Leases) shown(now time.Time) *Leases {
 	return &shown
 }
 
-// lanes returns a lane for each lease that Raft's leader has seen granted or ended.
+// lanes returns a timeline row for each lease that Raft's leader has seen granted or ended.
 func (l *Leases) lanes(now time.Time) (lanes []Lane) {
 	if l == nil {
 		return nil
@@ -126,7 +126,7 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 	return l
 }
 
-// GroupBy returns the elements that share a key, in their order. The groups are in the order of their first elements.
+// GroupBy groups elements by key, preserving their order. The groups are ordered by their first elements.
 func GroupBy[T any](all []T, key func(T) string) (groups [][]T) {
 	places := make(map[string]int)
 	for _, element := range all {

@@ -9,13 +9,13 @@ import (
 	"github.com/selkie-go/selkie/internal/lineage"
 )
 
-// moved is the word for a member that is gone, and back under its name at another address.
+// moved is the state shown for a member that is gone but has rejoined under the same name at another address.
 const moved = "moved"
 
 // MarkMoves sets MovedTo of the members that have moved.
 func MarkMoves(members []Member) { markMoves(members, nil) }
 
-// markMoves also uses the history, which knows better when a member went if this agent has restarted.
+// markMoves is like MarkMoves, but prefers the history's departure times, which stay accurate when this agent restarts.
 func markMoves(members []Member, episodes map[string][]Episode) {
 	byName := make(map[string][]lineage.Process)
 	for i, m := range members {
@@ -91,7 +91,7 @@ func (s *Scene) endAt(addr string, e Episode) time.Time {
 		return e.End
 	}
 	began := time.UnixMilli(int64(s.byAddr[to].Generation))
-	if began.After(s.now) { // by another clock
+	if began.After(s.now) { // The generation comes from the other member's clock, which may be ahead.
 		began = s.now
 	}
 	return slices.MaxFunc([]time.Time{e.From, e.Down, began}, time.Time.Compare)

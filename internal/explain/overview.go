@@ -129,7 +129,7 @@ func (s *Scene) summary(verdicts []verdict) string {
 	return text
 }
 
-// vitals leaves out the counters of rare events while they are zero.
+// vitals returns the agent's uptime and counters as label-value pairs. It omits counters of rare events that are zero.
 func (a Agent) vitals(now time.Time) [][2]string {
 	all := [][2]string{{"up", span(now.Sub(a.Started))}, {"failed probes", fmt.Sprintf("%d of %d", a.ProbesFailed, a.Probes)}}
 	add := func(name string, n uint64) {
@@ -175,7 +175,7 @@ func (s *Scene) rollout(keys []Key) []Share {
 	return all
 }
 
-// describeTag says that a value is a tag. A bare "version" would be taken for selkie's version.
+// describeTag formats a tag as "tag key=value", because a bare "version" would be mistaken for selkie's version.
 func (m Member) describeTag(key string) string {
 	if m.Tags[key] == "" {
 		return "no tag " + key

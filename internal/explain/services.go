@@ -28,7 +28,7 @@ type Offer struct {
 // A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge a service by it.
 type Tally struct{ offered, serving, drained, failing, unreachable, down, expired int }
 
-// Add counts an offer n times. A negative n takes it back.
+// Add counts an offer n times. A negative n subtracts it.
 func (t *Tally) Add(o Offer, n int) {
 	t.offered += n
 	if o.Unusable == "" || o.Kept {
@@ -48,7 +48,7 @@ func (t *Tally) Add(o Offer, n int) {
 	}
 }
 
-// isOut reports whether callers get no endpoint, although nobody has planned that.
+// isOut reports an unplanned outage: no instance is serving, and not all of them are drained.
 func (t *Tally) isOut() bool { return t.serving == 0 && t.offered > t.drained }
 
 // Kind returns what is wrong with the service, or zero. An agent that does not know its cluster declares no outage.
@@ -155,8 +155,8 @@ func listReasons(names map[string][]string, onDrained int) string {
 	return strings.Join(parts, " · ")
 }
 
-// serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that are
-// drained or have failing or unreachable ones. An agent that has not joined knows too little to declare an outage.
+// serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that are drained or
+// have failing or unreachable endpoints. An agent that has not joined knows too little to declare an outage.
 func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.Concern) {
 	var out, weakened, drained, unreachable, unreachableOn []string
 	var outage, weakness concern.Concern
@@ -203,7 +203,7 @@ func (s *Scene) drained() []Member {
 	return slices.DeleteFunc(slices.Clone(s.members), func(m Member) bool { return m.Drained == "" })
 }
 
-// drains returns a sentence for each of the first drained members.
+// drains returns a sentence for each of up to maxDrains drained members, and one that counts the rest.
 func (s *Scene) drains() []string {
 	drained, all := s.drained(), []string{}
 	for _, m := range drained[:min(len(drained), maxDrains)] {
@@ -215,7 +215,7 @@ func (s *Scene) drains() []string {
 	return all
 }
 
-// shownMembers returns the members with their first offers.
+// shownMembers returns a copy of the members, each with at most maxOffers service instances.
 func (s *Scene) shownMembers() []Member {
 	all := slices.Clone(s.members)
 	for i, m := range all {

@@ -53,7 +53,7 @@ func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more
 // memberOf returns the present name of the member of a period, or the name that it had then.
 func (s *Scene) memberOf(p period) string { return cmp.Or(s.byAddr[p.member].Name, p.name) }
 
-// marks returns the marks of the latest periods. Outages come last, so that they are drawn on top.
+// marks converts the latest periods to bars on the timeline. Outages come last, so that they are drawn on top.
 func (s *Scene) marks(periods []period) []Mark {
 	var outages, others []Mark
 	for _, p := range periods {

@@ -11,7 +11,7 @@ import (
 type Scene struct {
 	// Refused has the addresses whose packets the agent refuses.
 	Refused []string
-	// Activity has the past of services and drains. It may be nil.
+	// Activity is the history of service failures and drains. It may be nil.
 	Activity *Activity
 
 	now      time.Time
@@ -117,7 +117,7 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 	return w, ok
 }
 
-// accounts returns the episodes at an address, the latest first.
+// accounts describes each suspicion, failure, departure or restart of the member at addr, the latest first.
 func (s *Scene) accounts(addr string) (all []Account) {
 	for _, e := range slices.Backward(s.episodes[addr]) {
 		j := s.judgeAt(addr, e)
@@ -144,7 +144,7 @@ func (s *Scene) find(member string) (addr string, ok bool) {
 	return "", false
 }
 
-// steps returns the moments of an episode. They do not repeat a cause that its judgement gives.
+// steps lists the events of e in chronological order. It omits the cause of a failure if j already states it.
 func (s *Scene) steps(e Episode, j Judgement) []Step {
 	steps := []Step{}
 	add := func(t time.Time, text string) {

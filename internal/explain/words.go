@@ -64,5 +64,5 @@ func are(names []string, what string) string {
 	return list(names) + plural(len(names), " is ", " are ") + what
 }
 
-// sentence adds a capital letter and a full stop to a text that begins with a word of ours.
+// sentence capitalizes text and adds a full stop. text must begin with a fixed word, not a user-supplied name.
 func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] + "." }

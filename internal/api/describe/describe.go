@@ -52,7 +52,7 @@ func Refs(members []selkie.Member) []client.MemberRef {
 	return all
 }
 
-// Called returns the name, and the address if that is something else.
+// Called formats a member as "name (address)", or as the address alone if it has no name.
 func Called(m client.MemberRef) string {
 	if m.Name == m.Addr {
 		return m.Addr
@@ -91,7 +91,7 @@ func Text(payload []byte) *string {
 	return &text
 }
 
-// Explained returns a member without its tags for package explain.
+// Explained converts a member to an [explain.Member], omitting its tags.
 func Explained(m selkie.Member) explain.Member {
 	ref := Ref(m)
 	return explain.Member{

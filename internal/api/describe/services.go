@@ -72,8 +72,8 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 	}
 }
 
-// Resolved makes a list of all offers agree with the endpoints of their services, which may be a moment newer. It leaves
-// a service's offers unchanged if sets has no entry for that service.
+// Resolved marks offers as stale, silent or avoided according to the endpoints in sets, which may be a moment newer.
+// It leaves a service's offers unchanged if sets has no entry for that service.
 func Resolved(offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
 	type place struct {
 		service      string
@@ -168,8 +168,8 @@ func IsRestarting(m selkie.Member) bool { return insight.FactsOf(m).IsRestarting
 // IsEndpoint reports whether callers are sent to an offer that an agent has listed.
 func IsEndpoint(o client.Service) bool { return (o.Usable && !o.Avoided) || o.Stale }
 
-// Offer classifies an offer of a member. A reason begins with the failure that the member has announced, whose markers
-// package servicetag defines.
+// Offer converts a service instance of m to an [explain.Offer]. o.Reason begins with the failure that m announced, in
+// which markers from package servicetag identify drained, standby, unchecked and expired instances.
 func Offer(m selkie.Member, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
 	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)

@@ -24,7 +24,7 @@ const (
 	accessAtOnce         = 128 // This many members are asked at the same time.
 )
 
-// getAccess compares whom the members admit, without asking about a particular key or certificate.
+// getAccess compares the encryption keys and certificates that the members accept, without testing a particular one.
 func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
 	for range parametersOf(r) {
 		refuseInvalid(w, errors.New("there are no parameters: send a question about a key or a certificate with POST"))
@@ -34,7 +34,7 @@ func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
 	Reply(w, report, err)
 }
 
-// postAccess asks all members whom they admit, and compares the answers.
+// postAccess asks all members which encryption keys and certificates they accept, and compares the answers.
 func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, error) {
 	evidence := access.Evidence{Expected: req.Members, HasCertificate: req.RefusesCertificate != ""}
 	if req.RefusesKey != "" {
@@ -85,7 +85,7 @@ func (s *Server) possibleMembers(ignoreLeft bool) []selkie.Member {
 	})
 }
 
-// askForAccess returns what some members answer to a question, in their order.
+// askForAccess sends question to each of members, and returns the answers in the same order.
 func (s *Server) askForAccess(ctx context.Context, members []selkie.Member, question []byte) []access.Member {
 	announced := make(map[selkie.ID][]string)
 	for _, key := range s.node.Keys() {

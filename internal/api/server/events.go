@@ -26,7 +26,7 @@ const joinPoll = 100 * time.Millisecond
 // incompleteSuffix marks the event ids before a complete snapshot, so that a client that resumes still gets the snapshot.
 const incompleteSuffix = "-incomplete"
 
-// An eventCursor says what a client has got.
+// An eventCursor is a client's position in the event stream.
 type eventCursor struct {
 	next         uint64 // The client needs the event with this number next.
 	isIncomplete bool   // The client's latest snapshot may lack members.
@@ -113,7 +113,7 @@ func (s *Server) isLogComplete() bool {
 	return s.hasCompleteLog.Load()
 }
 
-// sendEvent writes one event. Its id makes a client continue from a cursor.
+// sendEvent writes one event. Its id encodes the cursor, so that a client can resume there.
 func (s *Server) sendEvent(w io.Writer, at eventCursor, kind string, data []byte) error {
 	id := s.events.id(at.next)
 	if at.isIncomplete {

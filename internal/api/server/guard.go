@@ -42,8 +42,8 @@ func withoutEmpty(tokens ...string) *[]string {
 	return new(slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return token == "" }))
 }
 
-// SetTokens replaces [Config.Token] by some tokens, of which a client needs one. Empty ones are left out. Like the other
-// two setters, it ends the running requests whose tokens are no longer accepted. Any goroutine may call it.
+// SetTokens replaces [Config.Token] with a list, any of which is accepted. Empty tokens are ignored. Like SetReloadTokens and
+// SetMetricsTokens, it ends the running requests whose tokens are no longer accepted. Any goroutine may call it.
 func (s *Server) SetTokens(accepted ...string) {
 	s.guard.tokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
@@ -85,8 +85,8 @@ func RefuseToken(w http.ResponseWriter) {
 	Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
 }
 
-// hasAnyToken reports whether a request has one of the accepted tokens. The scheme may be in any letter case, see
-// RFC 9110, 11.1. A client may pass on the invisible characters of a token file.
+// hasAnyToken reports whether a request has one of the accepted tokens. The scheme may be in any letter case, see RFC
+// 9110, 11.1. A client may also send invisible characters copied from a token file.
 func hasAnyToken(r *http.Request, accepted []string) bool {
 	shown, _ := input.CutKeyword(r.Header.Get("Authorization"), "Bearer ")
 	return slices.ContainsFunc(accepted, func(token string) bool {
@@ -130,7 +130,7 @@ func (g *guard) protect(h http.Handler) http.Handler {
 	})
 }
 
-// admit refuses requests that may not read, and limits the others.
+// admit rejects unauthorized requests, and limits how many authorized ones run concurrently.
 func (g *guard) admit(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ok := g.accepts(r)
@@ -179,8 +179,8 @@ func (g *guard) accepts(r *http.Request) bool {
 		(isScrape && hasAnyToken(r, *g.metricsTokens.Load()))
 }
 
-// refresh gives the program a chance to learn the unknown token of a request. Only a limited number of requests
-// wait for that, so that clients with wrong tokens cannot occupy all connections.
+// refresh gives the program a chance to reload its tokens when a request has an unknown one. Only a limited number of
+// requests wait for that, so that clients with wrong tokens cannot occupy all connections.
 func (g *guard) refresh(r *http.Request) {
 	if g.refreshTokens == nil || r.Header.Get("Authorization") == "" {
 		return
@@ -200,14 +200,14 @@ func (g *guard) hasToken(r *http.Request) bool {
 // mayRead reports whether admit would let a request pass.
 func (g *guard) mayRead(r *http.Request) bool { return g.hasToken(r) && g.checkSite(r) == nil }
 
-// isOpen reports whether only our checks keep a page of another site from reading. Such a page has no
-// token, and cannot reach a unix socket.
+// isOpen reports whether only the host and origin checks prevent cross-site reads. That is so if no token is required
+// and the request did not come through a unix socket, which a web page cannot reach.
 func (g *guard) isOpen(r *http.Request) bool {
 	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
 	return len(*g.tokens.Load()) == 0 && !isSocket
 }
 
-// checkSite returns an error if a page of another site may have sent a request to an open server. That
+// checkSite returns an error if a page of another site may have sent a request to a server without a token. That
 // includes a GET: the program may allow other origins to read all of its routes.
 func (g *guard) checkSite(r *http.Request) error {
 	if !g.isOpen(r) {

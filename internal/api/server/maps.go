@@ -42,7 +42,7 @@ func withMapNames(h http.Handler) http.Handler {
 	})
 }
 
-// incompleteHeader marks a listing of a member that does not know its cluster.
+// incompleteHeader marks a map listing as possibly incomplete, because this member has not found its cluster.
 const incompleteHeader = "Selkie-Incomplete"
 
 // listMaps answers with the result of list, which also reports whether it has found anything. The member refuses while it
@@ -170,7 +170,7 @@ func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest)
 	return s.sync(ctx)
 }
 
-// postSync waits until the writes that the node has made so far are safe.
+// postSync waits until the writes that the node has made so far are durable, as [selkie.Node.Sync] does.
 func (s *Server) postSync(ctx context.Context, req api.SyncRequest) (any, error) {
 	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// maxOwners limits the answer, whose cost grows with the square of its length.
+// maxOwners limits the number of owners in a request, because the cost of finding them is quadratic.
 const maxOwners = 1024
 
 // getOwners answers with the owners of a key, among all members or those of one service.

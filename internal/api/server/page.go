@@ -28,7 +28,7 @@ func (s *Server) pageRoutes() Routes {
 	}
 }
 
-// PageProxy serves the files of the page, and hands the requests of the page to pass if they have a token.
+// PageProxy serves the web UI's static files, and forwards its API requests to pass if they carry the token.
 func PageProxy(token string, pass http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
 	g := newGuard(Config{Token: token, MaxRequests: defaultMaxRequests})
@@ -40,7 +40,7 @@ func PageProxy(token string, pass http.HandlerFunc) http.Handler {
 	return mux
 }
 
-// Health judges the cluster from memory. Unlike the route, it does not ask the voters.
+// Health assesses the cluster's health from local state. Unlike GET /api/v1/health, it does not query the lease voters.
 func (s *Server) Health() explain.Health { return s.scene(escape.Short).Health(s.agent(escape.Short)) }
 
 func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
@@ -53,7 +53,7 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) {
 	Answer(w, scene.Overview(a))
 }
 
-// sceneAndAgent gathers what the health and the overview are made of, including the leases.
+// sceneAndAgent collects the cluster snapshot and the agent's status, including leases, for the health and overview routes.
 func (s *Server) sceneAndAgent(r *http.Request) (*explain.Scene, explain.Agent) {
 	quote := quoterFor(r)
 	leases := s.leases(r.Context(), quote) // The leases come first, because waiting for them would make the rest outdated.
@@ -77,7 +77,7 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	quote := quoterFor(r)
-	// The scene has names in the form in which it shows them. Release 0.4 showed them in double quotes.
+	// The snapshot stores names in their escaped display form. Release 0.4 displayed them in double quotes.
 	forms := []string{member, quote(member)}
 	if plain, err := strconv.Unquote(member); err == nil {
 		forms = append(forms, quote(plain))
@@ -92,7 +92,7 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 	Refuse(w, http.StatusNotFound, "there is no member at "+quote(member))
 }
 
-// maxShownEndpoints is how many endpoints of one service the page gets.
+// maxShownEndpoints is how many endpoints of one service the web UI gets.
 const maxShownEndpoints = 200
 
 // A serviceOverview has the first endpoints of a service. Endpoints in trouble come first.

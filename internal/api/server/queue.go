@@ -13,7 +13,7 @@ type Queues struct {
 	changes, details queue
 }
 
-// NewQueues returns queues that hold the given numbers of changes and details. bytes limits the size of each queue.
+// NewQueues returns queues for up to changes membership changes and details minor events. bytes limits each queue's size.
 func NewQueues(changes, details, bytes int) Queues {
 	return Queues{queue{most: changes, mostBytes: bytes}, queue{most: details, mostBytes: bytes}}
 }
@@ -27,7 +27,7 @@ func (q *Queues) Add(e Event) {
 	}
 }
 
-// Take removes the oldest change, or the oldest detail if there is no change.
+// Take removes and returns the oldest membership change or, if there is none, the oldest minor event.
 func (q *Queues) Take() (e Event, ok bool) {
 	for _, q := range []*queue{&q.changes, &q.details} {
 		if len(q.events) > 0 {
@@ -37,10 +37,10 @@ func (q *Queues) Take() (e Event, ok bool) {
 	return e, false
 }
 
-// Len returns the numbers of waiting changes and details.
+// Len returns the numbers of queued membership changes and minor events.
 func (q *Queues) Len() (changes, details int) { return len(q.changes.events), len(q.details.events) }
 
-// HasDetail reports whether a waiting detail satisfies a condition.
+// HasDetail reports whether any queued minor event (see [api.IsDetail]) satisfies matches.
 func (q *Queues) HasDetail(matches func(Event) bool) bool {
 	return slices.ContainsFunc(q.details.events, matches)
 }

@@ -60,7 +60,7 @@ func refuseInvalid(w http.ResponseWriter, err error) {
 }
 
 // parametersOf returns the names in the query of a request, and their values, which are still escaped.
-// [url.URL.Query] would drop those that it cannot read. Names that begin with _ only get around caches.
+// [url.URL.Query] would drop those that it cannot read. Names that begin with _ are skipped as cache busters.
 func parametersOf(r *http.Request) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
@@ -91,7 +91,7 @@ var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"POST /api/v1/leave/restart":   withoutMember,
 }
 
-// withServiceParameters refuses the filters of other registries, because the caller would take all endpoints for matches.
+// withServiceParameters rejects other registries' filter parameters, or callers would mistake the full list for matches.
 func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
 	h = withParameters("all", "watch", "key")(h)
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -105,9 +105,9 @@ func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// withParameters lets a handler see only the known parameters, once each and in lower case. The first one
-// is the target of the route: without it, an unknown parameter is refused if it may be meant for a missing one.
-// Others are ignored, because a request that only reads is complete without any.
+// withParameters passes only the known query parameters to a handler, once each and with lower-case names. known[0]
+// selects what the route reads. If it is absent, an unknown parameter that looks like a mistake for a missing one is
+// rejected. Other unknown parameters are ignored, because a read-only request is valid without any.
 func withParameters(known ...string) func(http.HandlerFunc) http.HandlerFunc {
 	return func(h http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -153,19 +153,18 @@ func readParameters(r *http.Request, known []string) (url.Values, error) {
 	return values, nil
 }
 
-// otherNames are what people write for a parameter.
+// otherNames lists, for each query parameter, the names that users may write by mistake.
 var otherNames = map[string][]string{
 	"key": {"entry", "filter", "id", "name", "prefix"}, "watch": {"follow", "stream"},
 	"member": {"addr", "address", "name", "node", "to"}, "level": {"severity"},
 }
 
-// mayMean reports whether an unknown parameter may be meant for a known one. A slip of the keyboard seldom
-// changes the first letter.
+// mayMean reports whether an unknown parameter may be meant for a known one. A typo seldom changes the first letter.
 func mayMean(unknown, known string) bool {
 	return strings.HasPrefix(unknown, known[:1]) || slices.Contains(otherNames[known], unknown)
 }
 
-// isOn reports whether a parameter that is a switch is on. Its name alone turns it on.
+// isOn reports whether a boolean query parameter is true. A parameter without a value counts as true.
 func isOn(query url.Values, name string) (bool, error) {
 	switch strings.ToLower(query.Get(name)) {
 	case "", "true", "t", "1", "yes", "y", "on":

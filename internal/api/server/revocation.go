@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// errRevoked is the cause of the context of a request whose token was revoked, and the error of its writes.
+// errRevoked is the cancellation cause, and the write error, of a request whose token was revoked.
 var errRevoked = errors.New("the token of the request was revoked")
 
 // An admission is a running request that ends when its token is revoked. It is also the writer of that request, so that
@@ -46,7 +46,7 @@ func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Re
 	}
 }
 
-// whileAdmitted calls serve, unless the token was revoked since the guard checked it. Afterwards the admission is constant.
+// whileAdmitted calls serve, unless the token was revoked since the guard checked it. Afterwards a no longer changes.
 func (g *guard) whileAdmitted(a *admission, serve func()) {
 	g.mu.Lock()
 	g.admitted[a] = struct{}{}

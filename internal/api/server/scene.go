@@ -22,7 +22,7 @@ import (
 // A quoter makes a name or a tag of a member short and printable.
 type quoter func(string) string
 
-// quoterFor returns the quotes for a terminal, unless the request comes from the page.
+// quoterFor returns a quoter for terminal output, or for plain text if the request has text=plain, as the web UI's do.
 func quoterFor(r *http.Request) quoter {
 	if r.URL.Query().Get("text") == "plain" {
 		return escape.Plain
@@ -30,7 +30,7 @@ func quoterFor(r *http.Request) quoter {
 	return escape.Short
 }
 
-// scene returns the members with their offers, but without their tags and versions.
+// scene returns a snapshot of the cluster and its history, with the members' services but not their tags and versions.
 func (s *Server) scene(quote quoter) *explain.Scene {
 	return s.sceneOf(slices.Collect(s.node.Members()), quote, false)
 }
@@ -88,7 +88,7 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 	return shown
 }
 
-// maxShownTags is how many tags of a member the page gets.
+// maxShownTags is how many tags of a member the web UI gets.
 const maxShownTags = 32
 
 // shortTags returns a member's first tags, without the tags of services and drains, which the web UI shows separately.
@@ -136,7 +136,7 @@ func (s *Server) agent(quote quoter) explain.Agent {
 	return a
 }
 
-// explainedKey describes a key, given the members that have announced any keys. A new member's keys are still unknown.
+// explainedKey describes an encryption key. announcing holds the members whose keys are known, which a new member's are not.
 func explainedKey(k selkie.KeyStatus, announcing map[selkie.ID]bool, quote quoter) explain.Key {
 	key := explain.Key{ID: k.ID.String(), Using: len(k.Using), IsPrimary: k.Primary}
 	for _, m := range k.Using {

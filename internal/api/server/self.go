@@ -125,7 +125,7 @@ func (s *Server) problems() []concern.Problem {
 	return all
 }
 
-// keys returns the status of all keys, or nothing if the node has none.
+// keys returns the status of all encryption keys, or nil if the node has none.
 func (s *Server) keys() []selkie.KeyStatus {
 	keys := s.node.Keys()
 	if !slices.ContainsFunc(keys, func(k selkie.KeyStatus) bool { return k.Held }) {

@@ -41,7 +41,7 @@ type Config struct {
 	HasLeases func() bool             // HasLeases reports whether the overview is to call Leases.
 	Routes    Routes                  // These further routes need the token, and override the built-in routes.
 
-	// Leases asks the voters. It must return within some seconds, and is not called again before that.
+	// Leases queries the lease voters. It must return within a few seconds, and is never called concurrently.
 	Leases func(context.Context) client.Leader
 
 	// CheckOutput returns what the failing health check of one of the program's services has said.
@@ -109,7 +109,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// http.StripPrefix may have taken the first slash, too.
 	if !strings.HasPrefix(r.URL.Path, "/") {
 		if asked, _, _ := strings.Cut(r.RequestURI, "?"); r.URL.Path == "" && !strings.HasSuffix(asked, "/") {
-			// The links of the page are relative, so its address has to end with a slash.
+			// The web UI's links are relative, so its URL has to end with a slash.
 			w.Header().Set("Location", "./"+path.Base(asked)+"/")
 			w.WriteHeader(http.StatusTemporaryRedirect)
 			return
@@ -184,7 +184,7 @@ func (s *Server) whileOpen(h http.Handler) http.HandlerFunc {
 
 const readOnly = "this admin API is read-only: its program has not set admin.Options.AllowChanges"
 
-// changing returns the handler of a route that changes something.
+// changing wraps the handler of a mutating route, so that a read-only server answers 403.
 func (s *Server) changing(h http.HandlerFunc) http.HandlerFunc {
 	if !s.cfg.ReadOnly {
 		return h

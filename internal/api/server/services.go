@@ -72,7 +72,7 @@ func refuseUnknown(w http.ResponseWriter, part string, why error) {
 // listServices returns the answer to a query, or why the member does not know it.
 func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	report := insight.Of(s.node)        // Ask before reading the endpoints, so that they are at least as recent.
-	needsAll := q.name == "" || q.watch // A client that mirrors the list would mistake our own offers for all.
+	needsAll := q.name == "" || q.watch // A mirroring client would mistake our own offers for the full list.
 	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
 		return nil, report.Why
 	}
@@ -127,7 +127,7 @@ func (s *Server) meantServices() []selkie.Service {
 	return s.cfg.Services()
 }
 
-// meansToOffer reports whether the program has a service, even if its tags have no room for it.
+// meansToOffer reports whether the program is configured to offer a service, even if it does not fit into the member's tags.
 func (s *Server) meansToOffer(name string) bool {
 	return slices.ContainsFunc(s.meantServices(), func(meant selkie.Service) bool { return meant.Name == name })
 }
@@ -143,7 +143,7 @@ func namesOf(offers []client.Service) (names []string) {
 const (
 	// reviewInterval is how often a stream of services looks for changes that only the passing of time causes.
 	reviewInterval = time.Second
-	// listPause is the least time between two lists of one stream, so that a burst of changes costs few of them.
+	// listPause is the minimum time between two updates on one stream, so that a burst of changes is coalesced.
 	listPause = 20 * time.Millisecond
 )
 

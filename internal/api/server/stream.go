@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// writeTime is the longest time that a client of a stream may take to read what was written at once.
+// writeTime is the timeout for each write to a streaming client.
 const writeTime = time.Minute
 
 // lastTime is how long a client may take to read the rest of a stream once the node is closed.
 const lastTime = time.Second
 
-// A stream writes an answer that may last long. It replaces the WriteTimeout of the HTTP server, which
-// would end that answer or be missing, with a limit for each write.
+// A stream writes a long-lived response. It sets a deadline for each write, because the HTTP server's WriteTimeout
+// may be unset, and would otherwise cut the response short.
 type stream struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
@@ -77,7 +77,7 @@ func (s stream) flush() error {
 	return s.control.Flush()
 }
 
-// sendLine writes the end of a line, and sends it.
+// sendLine writes rest and a newline, and flushes them.
 func (s stream) sendLine(rest []byte) error {
 	_, err := s.Write(append(slices.Clip(rest), '\n'))
 	if err != nil {
@@ -89,7 +89,7 @@ func (s stream) sendLine(rest []byte) error {
 // end limits the time for the last bytes, which the HTTP server writes.
 func (s stream) end() { s.limit(time.Now().Add(writeTime)) }
 
-// serveStream runs write for an answer without an end, unless there are too many.
+// serveStream calls write to produce a streaming response, or answers 503 if too many streams are open.
 func (s *Server) serveStream(w http.ResponseWriter, contentType string, write func(stream)) {
 	defer s.streams.Add(-1)
 	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {

@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/inspect"
 )
 
-// surveyTime limits a survey of the page.
+// surveyTime is the timeout of the web UI's connectivity test, in which members ping each other.
 const surveyTime = 5 * time.Second
 
 // postSurvey makes some members ping each other.

@@ -80,7 +80,7 @@ func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.cfg.ReadOnly {
-		// Nodes answer these questions themselves, so no program gets them. A survey makes all ping all.
+		// Inspection queries are allowed, as they never reach the application. In a survey, all members ping each other.
 		if !inspect.IsQuestion(req.Payload) {
 			Refuse(w, http.StatusForbidden, readOnly)
 			return
