@@ -26,7 +26,7 @@ type Checker struct {
 	wokeByWall time.Time
 	// deafUntil is the time until which packets are dropped, because they have waited since before a suspension.
 	deafUntil swim.Instant
-	// listSince is when the node last lacked the member list. companySince is when it last lacked the list or was alone.
+	// listSince is when the node last lacked the member list. companySince is when it last lacked either the list or a peer.
 	listSince, companySince swim.Instant
 	// returnedAt is when the latest inquiry began.
 	returnedAt swim.Instant
@@ -34,26 +34,26 @@ type Checker struct {
 	rejoinedAt swim.Instant
 
 	review    review
-	inquiry   *inquiry // inquiry is nil unless some members may be doubted.
+	inquiry   *inquiry // inquiry is nil unless members from before an absence may still be unconfirmed.
 	strangers map[swim.ID]*stranger
 }
 
-// A Config configures a checker. Its functions are called on the loop, apart from Call.
+// A Config configures a checker. All its functions except Call run on the event loop.
 type Config struct {
 	Loop     *loop.Loop // The loop must already have its core.
 	Client   *peer.Client
 	Features *peer.Features
 	// Now returns the wall clock.
 	Now func() time.Time
-	// Call returns the result of [Checker.Answer] at a member.
+	// Call sends a request to a member, and returns the result of that member's [Checker.Answer].
 	Call func(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
 	// HasList reports whether the node has the member list of its cluster.
 	HasList func() bool
-	// Since returns when the member at an address got its state, or false if the node does not list it.
+	// Since returns when the member at an address entered its current state, or false if the node does not list it.
 	Since func(swim.Addr) (time.Time, bool)
 	// Unlist removes members that are no longer active from the node's list.
 	Unlist func([]swim.ID)
-	// Disown makes the node treat its own verdicts on the given members as if other members had reached them.
+	// Disown makes the node treat the given members as if other members, and not the node itself, had declared them down.
 	Disown func([]swim.ID)
 	// AskSeeds looks the seeds up again.
 	AskSeeds func()
@@ -69,24 +69,24 @@ func NewChecker(cfg Config) *Checker {
 	}
 }
 
-// An inquiry is the search for what has become of the doubted members.
+// An inquiry finds out what happened to the doubted members: those known before an absence and not confirmed since.
 type inquiry struct {
 	cancel context.CancelFunc
-	// witnesses are the latest members that were heard.
+	// witnesses are the members most recently heard from. They are asked about the doubted members.
 	witnesses []swim.ID
 	// isPending keeps the node unready until the first witness answers or the deadline passes.
 	isPending bool
 	deadline  swim.Instant
-	// crashedAmong has the active members of a saved state if the node did not leave. It is nil otherwise.
+	// crashedAmong holds the members that were active in the saved state if the node crashed. It is nil otherwise.
 	crashedAmong map[swim.ID]bool
 }
 
 const (
 	// A pause or a step of the wall clock counts as an absence if it exceeds suspensionPeriods protocol periods.
 	suspensionPeriods = 60
-	// patiencePeriods is for how many periods a node looks for a witness, and then waits for its answer.
+	// patiencePeriods is how many protocol periods a node spends looking for a member to ask, and then waiting for its answer.
 	patiencePeriods = 5
-	// maxWitnesses limits how many members are asked for their lists at a time, and how many are asked about fates.
+	// maxWitnesses limits how many members are asked at once for their member lists, or about the doubted members.
 	maxWitnesses = 3
 )
 
@@ -181,7 +181,7 @@ func (c *Checker) IsPending() bool {
 		return false
 	}
 	if q.crashedAmong != nil && len(q.witnesses) > 0 {
-		q.deadline = max(q.deadline, c.listSince.Add(c.period)) // The dead are dismissed only once the list is there.
+		q.deadline = max(q.deadline, c.listSince.Add(c.period)) // Dead members are dismissed only after the list arrives.
 	}
 	if c.cfg.HasList() && (c.core.NumActive() == 0 || c.loop.Clock() >= q.deadline) {
 		q.isPending = false

@@ -32,7 +32,7 @@ func (c *Checker) Remove(id swim.ID) error {
 	return c.core.Apply(slices.Values([]swim.Update[swim.ID]{{Member: m}}), true, c.loop.Outbox())
 }
 
-// Review does a review when one is due: soon after an absence or the first failure, and then ever later, up to once a minute.
+// Review runs a review if one is due: soon after an absence or the first failure, then at intervals that grow to a minute.
 func (c *Checker) Review() {
 	r, now := &c.review, c.loop.Clock()
 	if stats := c.core.Stats(); stats.Down+stats.Unconfirmed+len(r.removed) == 0 || c.loop.Wire().Foreign() {

@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Both clocks of a virtual machine may stand still while it is suspended. It then learns of its absence only from the
-// members that have given it up (rule A6).
+// Both clocks of a virtual machine may stand still while it is suspended. It then learns of its absence only from the members
+// that have declared it down or forgotten it (rule A6).
 //
 //	notice  number u64 | 0
 //	pong    number u64 | flags u8
@@ -40,7 +40,7 @@ const (
 	noticeTries  = 3
 )
 
-// hasHadList reports whether the node has had the member list, and any other member, for so many periods.
+// hasHadList reports whether the node has had the member list and an active peer for at least the given number of periods.
 func (c *Checker) hasHadList(periods time.Duration) bool {
 	return c.cfg.HasList() && c.core.NumActive() > 0 && c.loop.Clock().Sub(c.companySince) >= periods*c.period
 }
@@ -76,7 +76,7 @@ func (c *Checker) NoteDeclaredDown() { c.rejoinedAt = c.loop.Clock() }
 // hasMissedItsVerdict reports whether the sender of a packet still acts as a member, although it has long been down.
 func (c *Checker) hasMissedItsVerdict(p link.Packet) bool {
 	if c.rejoinedAt != 0 && c.loop.Clock().Sub(c.rejoinedAt) < suspensionPeriods*c.period {
-		return false // This node was cut off, so its own verdicts are wrong.
+		return false // This node was cut off, so it was wrong to declare other members down.
 	}
 	if !p.Is(swim.MessagePing) && !p.Is(swim.MessagePingReq) && !p.Is(swim.MessageFeed) {
 		return false
@@ -85,8 +85,8 @@ func (c *Checker) hasMissedItsVerdict(p link.Packet) bool {
 	return !isListed || time.Since(since) > suspensionPeriods*c.period
 }
 
-// isYoung reports whether a process has just started, as far as the clocks tell. This only spares the usual newcomer a
-// round trip, because it would answer that it is not settled.
+// isYoung reports whether a process has just started, judging by the timestamp in its identity. This only saves a round trip,
+// because a new process would answer that it has joined too recently to have been away.
 func (c *Checker) isYoung(id swim.ID) bool {
 	return c.cfg.Now().Sub(time.UnixMilli(int64(min(id.Generation(), math.MaxInt64)))).Abs() < joinedPeriods*c.period
 }
@@ -133,8 +133,8 @@ func (c *Checker) tell(to swim.ID, s *stranger) {
 	}
 }
 
-// HandleNotice takes the notice of a member that has not had us as a member for a long time. That is no news if we hold
-// it down too, as after a partition.
+// HandleNotice handles a notice that the sender has not listed this node for a long time. The notice starts no inquiry if this
+// node also lists the sender as down, as after a partition.
 func (c *Checker) HandleNotice(m link.Message) error {
 	if len(m.Body) < 8+1 || m.To.Addr() != c.core.Self().ID.Addr() {
 		return link.ErrMessage

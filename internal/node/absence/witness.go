@@ -14,12 +14,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has both sides of the question of what has become of some members (rule A4).
+// This file holds the client and the server side of the request that asks what happened to a list of members (rule A4).
 //
 //	question  forFates u8 | milliseconds since the return u64 | identity…
 //	answer    (fate u8 | version of the metadata uvarint)…
 
-// forFates is the first byte of the call. Package replication has the lower numbers.
+// forFates is the first byte of the request, which identifies its type. Package replication uses the lower values.
 const forFates = 7
 
 // maxAsked is how many members one question names.
@@ -191,7 +191,7 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 		c.loop.DoIfOpen(func() { unknown = c.apply(doubted, reports, witness == elder || !isCutOff) })
 		if len(unknown) > 0 {
 			haveLeft = q.crashedAmong == nil || witness == elder
-			// The witness may have started a cluster of its own, so the members that we have called get time to answer.
+			// The witness may have started a cluster of its own, so the other members that we contacted get time to answer.
 			c.sleep(ctx, c.roundTrip-time.Since(called))
 			break
 		}
@@ -258,8 +258,8 @@ func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Tim
 	return fateUnknown
 }
 
-// apply takes the reports of a witness, and returns the members that it does not know. Its verdicts are ignored unless
-// trustsVerdicts is set, because it may be cut off together with this node.
+// apply applies a witness's reports, and returns the members that the witness does not know. Reports that a member is down are
+// ignored unless trustsVerdicts is set, because the witness may be cut off together with this node.
 func (c *Checker) apply(members []swim.Member[swim.ID], reports []fateReport, trustsVerdicts bool) (unknown []swim.ID) {
 	var records, departures []swim.Update[swim.ID]
 	var misjudged []swim.ID
@@ -283,7 +283,7 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []fateReport, tr
 		}
 	}
 	c.loop.LogDropped(c.core.Apply(slices.Values(records), false, c.loop.Outbox()))
-	// Others may have missed these departures too. Nobody corrects them, because they do not speak of doubted members.
+	// Other members may have missed these departures too. They do not gossip about doubted members, so nobody corrects them.
 	c.loop.LogDropped(c.core.Apply(slices.Values(departures), true, c.loop.Outbox()))
 	c.cfg.Disown(misjudged)
 	return unknown
@@ -335,7 +335,7 @@ func (c *Checker) elder(q *inquiry) swim.ID {
 	return elder
 }
 
-// dismissMissing ends the members that have not returned since the node crashed. They stay listed as down.
+// dismissMissing gives up on the members that have not returned since the node crashed. They stay listed as down.
 func (c *Checker) dismissMissing(q *inquiry) {
 	saved := slices.Collect(maps.Keys(q.crashedAmong))
 	for _, id := range saved {

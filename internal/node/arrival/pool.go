@@ -6,11 +6,11 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Notifications lends the slices in which notifications travel from the core to the view.
+// Notifications pools the slices that carry notifications from the protocol core to the node's published member list.
 var Notifications Pool[swim.Notification[swim.ID]]
 
-// A Pool lends slices while a change is published. Allocating them each time would dominate a mass join, and keeping
-// them would leave the peak of that join behind.
+// A Pool reuses the slices needed to publish membership changes. Allocating them each time would dominate the cost of a mass
+// join, and keeping them permanently would retain that join's peak memory.
 type Pool[T any] struct {
 	full  sync.Pool // It holds a *[]T for each free slice.
 	empty sync.Pool // It holds the pointers of lent slices, so that Put need not allocate.

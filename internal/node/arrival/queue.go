@@ -28,8 +28,7 @@ type arrival struct {
 	until  swim.Instant
 }
 
-// Add takes the next notification of the core. It is incomplete if the metadata of its member is
-// missing.
+// Add queues a notification from the protocol core. incomplete says that the member's metadata has not arrived yet.
 func (a *Queue) Add(note swim.Notification[swim.ID], incomplete bool, now swim.Instant) {
 	at := note.Member.ID.Addr()
 	if note.Kind == swim.NotifyUpdated && a.Holds(at) {
@@ -66,7 +65,7 @@ func (a *Queue) Holds(at swim.Addr) bool {
 // HasReady reports whether some notifications wait only for a call of Take.
 func (a *Queue) HasReady() bool { return len(a.ready) > 0 }
 
-// Release ends the wait for the member at an address, if there is one.
+// Release stops holding back the notification about the member at an address, if one is held.
 func (a *Queue) Release(at swim.Addr) {
 	h := a.held[at]
 	if h == nil {

@@ -26,8 +26,8 @@ type broadcasts struct {
 //
 //	broadcastItem | tag 8 | origin | payload
 //
-// In gossip it arrives many times, and is recognised by its content. The tag of release 0.2 is random. Ours is
-// confirmedTag and a counter. Such an item comes in a call, and its gossip is only for older members.
+// Gossip delivers an item many times, and duplicates are recognised by content. Release 0.2 uses a random tag, and this release
+// uses confirmedTag plus a counter. Items with confirmedTag are delivered by RPC, and gossiped only for older members.
 const (
 	broadcastItem = 1 // changes of maps have another first byte
 	broadcastHead = 1 + 8

@@ -10,7 +10,7 @@ type callbacks struct {
 	waiting     *Inbox
 }
 
-// takes reports whether there is a callback for a kind of message.
+// takes reports whether there is a callback for the given kind of message.
 func (c *callbacks) takes(kind Kind) bool {
 	return c != nil && ((kind == KindDirect && c.onMessage != nil) || (kind == KindBroadcast && c.onBroadcast != nil))
 }

@@ -15,7 +15,7 @@ import (
 
 // This file sends and repeats the message of an exchange. Each transmission is called a copy.
 
-// unsent returns the payload, unless the member has it.
+// unsent returns the payload, or nil once retransmissions no longer need to carry it.
 func (x *exchange) unsent() []byte {
 	if x.stage != delivering {
 		return nil
@@ -53,7 +53,7 @@ func (x *exchange) send(ctx context.Context) error {
 	return nil // After any other error, the message is sent again.
 }
 
-// sendIfSmall sends the next copy if it fits into a datagram. Otherwise it returns that copy up to its payload.
+// sendIfSmall sends the next copy if it fits into a datagram. Otherwise it returns that copy's header.
 func (x *exchange) sendIfSmall(ctx context.Context) (request []byte, err error) {
 	err = x.env.DoQuietly(func() (err error) {
 		request, err = x.open()
@@ -112,20 +112,20 @@ func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 	})
 }
 
-// mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If others are
+// mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If other datagrams are
 // answered, a full queue is the likelier cause, to which a stream would only add.
 func (x *exchange) mayBeBlocked() bool {
 	return x.client.HasSecondWay() && x.silentPauses >= 2 && (x.unanswered >= 4 || !x.client.Repeats().AnswersDatagrams(x.to))
 }
 
-// countCopy notes that a copy leaves. The first copy of a request that is not acknowledged expects no reply.
+// countCopy counts a transmission. The first one expects no reply unless the member acknowledges requests.
 func (x *exchange) countCopy() {
 	x.expectsReply = x.isAcknowledged || x.copies > 0
 	x.copies++
 	x.unanswered++
 }
 
-// question returns a copy for a stream, which may fail to open or stall for the timeout.
+// question prepares a transmission over a stream. timeout limits both opening the stream and any later stall.
 func (x *exchange) question(head, payload []byte, timeout time.Duration) link.Question {
 	x.countCopy()
 	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, HasData: x.stage != fetching}

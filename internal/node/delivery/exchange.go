@@ -52,7 +52,7 @@ type exchange struct {
 	firstPause time.Duration
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
 	streamTime time.Duration
-	roundTrip  time.Duration // This comes from the protocol's settings.
+	roundTrip  time.Duration // This is the round-trip time from the protocol's configuration.
 }
 
 // A stage says what the copies of an exchange are for. An exchange never returns to an earlier one.
@@ -219,7 +219,7 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 	return nil, false, nil
 }
 
-// noteReply passes the time of a reply to the estimates and to the limit on repeats.
+// noteReply feeds a reply's latency into the round-trip estimate and the retry budget.
 func (x *exchange) noteReply(r peer.Reply, result outcome) {
 	if !r.ByStream {
 		took := r.At.Sub(x.began)
@@ -256,7 +256,7 @@ func (x *exchange) timeOut() (more time.Duration, err error) {
 	return 0, errAgain
 }
 
-// longestPause returns the most time between two copies. A member that has the request must hear from us well within quietTime.
+// longestPause returns the longest retry interval. A member that has the request must hear from us well within quietTime.
 func (x *exchange) longestPause() time.Duration {
 	if x.stage != delivering {
 		return min(max(x.firstPause, maxResendAfter, time.Since(x.began)/8), quietTime/2)

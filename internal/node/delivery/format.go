@@ -26,7 +26,7 @@ type userMessage struct {
 
 const maxTopicHead = 1 + maxTopicName + 1
 
-// MaxOverhead is the most bytes that the body of a message has beside its payload.
+// MaxOverhead is the maximum number of bytes in a message body besides the payload.
 const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
 // head returns the message's kind on the wire, and its encoding up to the payload.
@@ -159,7 +159,7 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("selkie: refused by %v: %s", e.By.Addr(), e.Reason)
 }
 
-// An outcomeError says why a node did not take a message. It hides the text of its cause, which speaks of packets.
+// An outcomeError says why a node did not take a message. It hides the text of its cause, which refers to packets.
 type outcomeError struct {
 	by    swim.ID
 	why   string

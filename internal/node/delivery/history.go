@@ -19,7 +19,7 @@ type history struct {
 	// byOutcome has the messages in the order of their latest copies.
 	byOutcome   [numOutcomes]list.List
 	answerBytes int
-	owedBytes   int          // This part of answerBytes must not be dropped.
+	owedBytes   int          // This many of answerBytes are still awaited by callers, and must not be dropped.
 	forgotten   swim.Instant // messages that came until then may be missing
 	downloads   atomic.Int32 // This many streams are carrying answers.
 	// settled notifies when an answer is no longer owed or wanted, and when a download ends.
@@ -54,7 +54,7 @@ const (
 	maxAnswerBytes = 16 << 20 // or the latest answer alone
 	answerTime     = time.Minute
 	maxOwedBytes   = 64 << 20 // A single answer may be larger.
-	// Leave does not wait for a caller that has not asked for so long.
+	// Leave does not wait for a caller that has not polled for its answer within quietTime.
 	quietTime = 5 * maxResendAfter
 	// A request whose sender has not asked for its answer for so long may be forgotten.
 	askTime = 10 * time.Second
@@ -98,8 +98,8 @@ func (h *history) add(id messageNumber, result outcome, answer []byte) {
 	h.trim()
 }
 
-// forget removes a message from the map. A Go map whose keys keep changing grows although their number does not, so it
-// is made anew now and then.
+// forget removes a message from h.past. A Go map grows under repeated inserts and deletes even if its length stays the same, so
+// the map is rebuilt periodically.
 func (h *history) forget(id messageNumber) {
 	delete(h.past, id)
 	h.deleted++
@@ -112,7 +112,7 @@ func (h *history) forget(id messageNumber) {
 	h.deleted = 0
 }
 
-// release lets an answer be dropped for room.
+// release allows an answer to be evicted when memory is needed.
 func (h *history) release(id messageNumber) {
 	if p, ok := h.past[id]; ok && p.result == outcomeOwed {
 		h.set(p, outcomeAnswered)
@@ -151,7 +151,7 @@ func (h *history) releaseOldest() {
 	}
 }
 
-// owes reports whether a caller that still asks, or is downloading, lacks its answer.
+// owes reports whether a caller is still polling for its answer or downloading it.
 func (h *history) owes() bool {
 	latest := h.byOutcome[outcomeOwed].Back()
 	return latest != nil && (h.downloads.Load() > 0 || h.clock().Sub(latest.Value.(*pastMessage).heard) < quietTime)
@@ -163,7 +163,7 @@ type wakeUp struct {
 	timeout <-chan time.Time // The channel is nil if time alone changes nothing.
 }
 
-// wakeUpAt returns a wake-up for the next settled answer, or for an instant if that is still to come.
+// wakeUpAt returns a wakeUp that fires when h.settled is next notified, or at the given time if that is in the future.
 func (h *history) wakeUpAt(at swim.Instant) wakeUp {
 	w := wakeUp{settled: h.settled.Next()}
 	if now := h.clock(); at > now && at != loop.Never {
@@ -172,7 +172,7 @@ func (h *history) wakeUpAt(at swim.Instant) wakeUp {
 	return w
 }
 
-// wait returns the cause of the context's end if that comes first.
+// wait blocks until the wakeUp fires or ctx ends, and returns context.Cause(ctx).
 func (w wakeUp) wait(ctx context.Context) error {
 	select {
 	case <-w.settled:

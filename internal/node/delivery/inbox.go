@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An Inbox has the messages of one topic that wait for [Service.Receive]. Broadcasts do not take the room of direct messages.
+// An Inbox queues one topic's messages for [Service.Receive]. Broadcasts and direct messages have separate capacities.
 type Inbox struct {
 	most   int           // of each sort
 	more   chan struct{} // wakes one receiver

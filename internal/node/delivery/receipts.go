@@ -58,7 +58,7 @@ func (d *Service) TakeReceipts(m link.Message) error {
 	return nil
 }
 
-// HandOver waits until the callers that still ask have their answers.
+// HandOver waits until every caller that is still polling has received its answer.
 func (d *Service) HandOver(ctx context.Context) error {
 	for {
 		var owes bool

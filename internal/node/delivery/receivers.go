@@ -87,7 +87,7 @@ func (w *Inbox) isLate(r *Request) bool {
 	return true
 }
 
-// admit reports whether the application is to get a request, and ends it if not.
+// admit reports whether to deliver the request to the application. If not, it rejects the request.
 func (r *Request) admit() bool {
 	if r.waiting.isLate(r) {
 		_ = r.respond(answerBusy, nil) // This fails only after Close.

@@ -45,8 +45,8 @@ type Config struct {
 
 	// AddBroadcast queues an item for all other members. Any goroutine calls it.
 	AddBroadcast func(topic string, item []byte) error
-	// IsHeldBack reports whether the application does not see a new member yet, and Publish shows it the members
-	// that it may see. Both are called on the loop.
+	// IsHeldBack reports whether a new member is still hidden from the application. Publish updates the member list that the
+	// application sees. Both are called on the loop.
 	IsHeldBack func(swim.Addr) bool
 	Publish    func()
 	// Inspect takes a request that the node answers itself, and returns false if it is busy. It is called on the loop.
@@ -82,7 +82,7 @@ func (d *Service) Start() {
 	}
 }
 
-// Inbox returns the inbox of a topic, and adds it if need be. The empty name stands for the default inbox.
+// Inbox returns the inbox of a topic, and creates it if necessary. The empty name stands for the default inbox.
 func (d *Service) Inbox(topic string) (*Inbox, error) {
 	switch {
 	case topic == "":
@@ -130,10 +130,10 @@ func (d *Service) Expire() {
 // Lost returns how many messages and how many broadcasts found no room in an inbox.
 func (d *Service) Lost() (messages, broadcasts uint64) { return d.queues.lost() }
 
-// Check verifies the invariants of the inboxes and of the memory of past messages.
+// Check verifies the invariants of the inboxes and of the message history.
 func (d *Service) Check() error { return errors.Join(d.history.check(), d.queues.check()) }
 
-// A Message is a payload of another member. The public type Message is built from it.
+// A Message is a payload received from another member. The public type Message is built from it.
 type Message struct {
 	Kind    Kind
 	From    swim.ID
@@ -234,7 +234,7 @@ func (d *Service) reply(to swim.ID, body []byte) {
 	d.client.Send(link.KindDone, to, body)
 }
 
-// A Request is the return address of a question.
+// A Request is the handle through which the application answers an incoming request.
 type Request struct {
 	*Service
 	waiting *Inbox
@@ -264,7 +264,7 @@ const secondTry = 100 * time.Millisecond
 // Respond answers the request. On a nil request it returns an error.
 func (r *Request) Respond(answer []byte) error { return r.respond(answerGiven, answer) }
 
-// Refuse answers the request with the reason why it has no answer. On a nil request it returns an error.
+// Refuse rejects the request, and sends the reason to the caller. On a nil request it returns an error.
 func (r *Request) Refuse(reason string) error { return r.respond(answerRefused, []byte(reason)) }
 
 // Deadline returns when the caller stops waiting. It returns false if that is unknown, or the request is nil.
@@ -292,7 +292,7 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	}
 }
 
-// offer sends the outcome with an answer. If the history has no room for the answer yet, offer returns when to retry.
+// offer stores and sends an encoded answer. If the history has no room for it yet, offer returns when to retry.
 func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 	body := outcome[outcomeSize:] // The body begins with the kind of the answer.
 	err = r.env.DoQuietly(func() error {
@@ -329,7 +329,7 @@ func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 	return retry, err
 }
 
-// checkPresence returns an error if Leave does not wait for an answer, so that the caller may give up.
+// checkPresence returns an error if this node has left or Leave no longer waits for answers, so the answer may not arrive.
 func (r *Request) checkPresence() error {
 	if self := r.core.Self(); r.from != self.ID && (self.State == swim.Left || (r.hasHandedOver && r.cfg.Self.IsLeaving())) {
 		return fmt.Errorf("selkie: %w", swim.ErrLeft)
@@ -374,7 +374,7 @@ func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error)
 		return appendOutcome(number, outcomeLater, nil, by.room), nil
 	}
 	if d.cfg.Self.IsLeaving() && d.history.past[messageNumber{m.From.Addr(), number}] == nil {
-		return appendOutcome(number, outcomeGone, nil, by.room), nil // Otherwise the handover would never end.
+		return appendOutcome(number, outcomeGone, nil, by.room), nil // Otherwise Leave would wait forever.
 	}
 	d.cfg.Publish() // The application is about to get a message, perhaps from a new member.
 	return d.accept(m.Kind, m.From, number, rest, by)

@@ -7,9 +7,9 @@ import (
 	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
-// A Download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still
-// waits. A quick answer takes the stream of its question. Otherwise a datagram announces the answer, and
-// the caller fetches it.
+// A Download is a stream that carries the outcome of a request. The caller does not poll during a download, but counts as
+// waiting. A quick answer returns over the stream that brought the request. Otherwise a datagram announces the answer, and the
+// caller fetches it.
 type Download struct {
 	*Service
 	past    *pastMessage
@@ -17,7 +17,7 @@ type Download struct {
 	awaited *Request // The request is nil unless the stream waits for its answer.
 }
 
-// quickAnswer is how long the stream of a question waits for its answer.
+// quickAnswer is how long the stream that brought a request waits for the handler's answer.
 const quickAnswer = 50 * time.Millisecond
 
 // BeginDownload returns nil unless a message is about a known request. Only the first copy of a question may

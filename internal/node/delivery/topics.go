@@ -18,7 +18,7 @@ const (
 
 // queues has the waiting messages of each topic. Any goroutine may call it.
 type queues struct {
-	plain *Inbox // This inbox serves the topic without a name.
+	plain *Inbox // This inbox serves the default topic, whose name is empty.
 
 	mu    sync.Mutex
 	named map[string]*Inbox
@@ -38,7 +38,7 @@ func (q *queues) find(topic string) *Inbox {
 	return q.named[topic]
 }
 
-// open returns the queue of a topic with a name, and adds it if need be.
+// open returns the queue of a named topic, and creates it if necessary.
 func (q *queues) open(topic string) (*Inbox, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -31,7 +31,7 @@ type line struct {
 	timely, late list.List
 }
 
-// A turn is the right to one stream, or the wait for it.
+// A turn is a permit to use one stream, either granted or still queued.
 type turn struct {
 	to      swim.Addr
 	granted chan struct{} // The channel is closed when the wait is over, and nil if there was no wait.
@@ -93,7 +93,7 @@ func (ts *turns) end(t *turn, isStreamLost bool) {
 	}
 }
 
-// next returns the turn to grant, of which there must be one.
+// next returns the turn to grant. The line must not be empty.
 //
 // If the oldest always went first, each would begin just before its deadline once the line is long. Its caller would give
 // up and close the stream, and the line would never get shorter. Late turns therefore wait for all others, and the newest
@@ -115,7 +115,7 @@ func (l *line) next(needsNewStream bool) *turn {
 	return l.late.Back().Value.(*turn)
 }
 
-// moveTo puts a turn at the end of a list, or into none.
+// moveTo moves the turn to the end of a list. If to is nil, it only removes the turn from its current list.
 func (t *turn) moveTo(to *list.List) {
 	if t.list != nil {
 		t.list.Remove(t.place)

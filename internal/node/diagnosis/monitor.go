@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// Monitor finds problems that no other part notices.
+// Monitor detects the problems that no other component of the node reports.
 type Monitor struct {
 	cfg Config
 
@@ -45,16 +45,16 @@ type Config struct {
 // NewMonitor returns a monitor whose first round is due.
 func NewMonitor(cfg Config) *Monitor { return &Monitor{cfg: cfg} }
 
-// Heard notes a packet of the member at an address.
+// Heard records that a packet arrived from the member at an address.
 func (d *Monitor) Heard(from swim.Addr) {
 	d.isolation.received(from)
 	d.heard = d.ran
 }
 
-// LastHeard returns about when the latest packet of a member came, or zero.
+// LastHeard returns the approximate time of the latest packet from any member, or zero if none has arrived.
 func (d *Monitor) LastHeard() time.Time { return d.heard }
 
-// MalformedPacket records a sender whose datagram had our credentials and a packet that we cannot read.
+// MalformedPacket records a sender whose datagram had the right cluster name and encryption key, but could not be parsed.
 func (d *Monitor) MalformedPacket(from netip.AddrPort) {
 	d.refusals.add(from, identity.OtherVersion, sealed.KeyID{})
 }
@@ -71,7 +71,7 @@ func (d *Monitor) Due() swim.Instant { return d.due }
 // probe anyway: waking it costs more than the work.
 func (d *Monitor) IsDue() bool { return d.cfg.Env.Clock().Add(d.cfg.Period/2) >= d.due }
 
-// Run looks for problems, on average once in a period of the protocol. The loop calls it.
+// Run looks for problems, on average once per protocol period. The loop calls it.
 func (d *Monitor) Run(left bool) {
 	if !d.IsDue() {
 		return

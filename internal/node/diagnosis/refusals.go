@@ -89,7 +89,7 @@ func (r *refusal) isFrom(o *refusal) bool {
 	return r.from.Addr() == o.from.Addr() && r.why == o.why && r.key == o.key
 }
 
-// firstEphemeral is the lowest port that systems give to a socket that asks for none.
+// firstEphemeral is the lowest ephemeral port that operating systems assign.
 const firstEphemeral = 32768
 
 // isTrialOf reports whether r is probably a path test that the sender of o has sent from a second socket.

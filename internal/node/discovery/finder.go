@@ -57,14 +57,14 @@ type Config struct {
 	IsOnAll     bool // The transport is bound to all addresses of the machine.
 	IsStrict    bool // The node starts a cluster only if its seeds prove that none exists.
 
-	// HasMaps reports whether the node has copied or started the maps. Until then, seeds are asked even after a seed has
-	// answered. Any goroutine may call it.
+	// HasMaps reports whether the node has copied the cluster's replicated maps or started a new cluster. Until then, seeds are
+	// queried even after one has answered. Any goroutine may call it.
 	HasMaps func() bool
-	// WasOurs reports whether this process has had a generation. WasOurs, Found and FoundOwn are called on the loop.
+	// WasOurs reports whether this process has used the given generation. WasOurs, Found and FoundOwn are called on the loop.
 	WasOurs func(generation uint64) bool
-	// Found is told of each member that answers at the address of a seed.
+	// Found is called for each member that answers at a seed address.
 	Found func(seed netip.AddrPort, member swim.ID)
-	// FoundOwn is told that a seed has our own address.
+	// FoundOwn is called when a seed resolves to this node's own address.
 	FoundOwn func()
 }
 
@@ -346,7 +346,7 @@ func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 // handleAnswer notes which member answered at an address, and asks it to let us in.
 func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	self := d.core.Self().ID
-	// A seed whose member has our address in another generation is a second process that advertises it.
+	// A member with our address but a generation that we never used is a second process advertising the same address.
 	c.Member = member
 	c.IsSelf = member.Addr() == self.Addr() && d.cfg.WasOurs(member.Generation())
 	c.Answer(nil) // An earlier refusal no longer shows that nobody runs at the address.
@@ -467,7 +467,7 @@ func (d *Finder) logSeed(s *source, failure, name string, err error) {
 	}
 }
 
-// AskNow asks all sources at once.
+// AskNow makes all seed sources run their lookups immediately.
 func (d *Finder) AskNow() {
 	for _, s := range d.sources {
 		loop.Signal(s.askNow)

@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Join asks some addresses for one call of the node's method Join. Any goroutine but the loop may use it.
+// A Join contacts the seeds passed to one call of Node.Join. Any goroutine but the loop may use it.
 type Join struct {
 	finder  *Finder
 	sources []*source

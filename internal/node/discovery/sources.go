@@ -41,12 +41,12 @@ func setOf(sources []*source) seedset.Set {
 
 func (d *Finder) seeds() []swim.ID { return setOf(d.lasting()).Seeds() }
 
-// ExplainFruitless names the sources that give no address, with the reasons. It is empty if there are none.
+// ExplainFruitless lists the seed sources that returned no address, each with the reason. It returns "" if there are none.
 func (d *Finder) ExplainFruitless() string {
 	return setOf(d.lasting()).Fruitless(d.loop.Clock()).String()
 }
 
-// Check verifies the limit of contacts, and that the core has the current seeds.
+// Check verifies that the seed addresses are within their limit, and that the protocol core has the current seeds.
 func (d *Finder) Check() error {
 	if !slices.Equal(d.seeds(), d.coreSeeds) {
 		return loop.Violation("the seeds are %v, and the core has %v", d.seeds(), d.coreSeeds)

@@ -97,7 +97,7 @@ func (d *Finder) awaitSeed(s *source) {
 	}
 }
 
-// CheckSeeds reports or ends the problem that the seeds have led to no cluster.
+// CheckSeeds raises or clears the NoSeed problem, which says that no cluster was found through the seeds.
 func (d *Finder) CheckSeeds() {
 	now := d.loop.Clock()
 	var cause concern.Concern
@@ -158,8 +158,8 @@ func (d *Finder) explain(t *seedset.Status) string {
 	return text
 }
 
-// otherSource returns where our packets to a seed come from, if that may be why a stream to it has failed.
-// Any goroutine but the loop may call it.
+// otherSource returns the source address of our packets to a seed, if that address may explain a failed stream. Any goroutine but
+// the loop may call it.
 func (d *Finder) otherSource(s *source, c *seedset.Contact, failed error) netip.Addr {
 	var self swim.ID
 	if failed == nil || !d.cfg.IsOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {

@@ -1,4 +1,4 @@
-// Package feature keeps what other members have announced that they can do.
+// Package feature records which optional capabilities other members have announced.
 //
 // A member is asked when its features are first needed, so an idle cluster sends nothing for them. Features belong to an
 // identity: a process that is upgraded or downgraded has a new identity, and is asked again.
@@ -34,7 +34,7 @@ const (
 	Trials Set = 1 << 5
 	// HeldStreams says that the member accepts held streams, and knows of the grace period for a restart.
 	HeldStreams Set = 1 << 6
-	// KeyAdoption says that the member can accept traffic with and without a key at the same time.
+	// KeyAdoption says that the member can accept traffic with and without encryption at the same time.
 	KeyAdoption Set = 1 << 7
 	// Acknowledgements says that the member acknowledges a request whose handler does not answer at once.
 	Acknowledgements Set = 1 << 8
@@ -88,7 +88,7 @@ type question struct {
 
 var errAskAgain = errors.New("the question has to be asked again")
 
-// NewTable returns a table that calls ask for the features that it lacks.
+// NewTable returns a table that calls ask when a member's features are not known yet.
 func NewTable(ask func(context.Context, swim.ID) (Set, error)) *Table {
 	return &Table{ask: ask, known: make(map[swim.ID]Set), asking: make(map[swim.ID]question)}
 }
@@ -109,7 +109,7 @@ func (t *Table) Note(id swim.ID, s Set) {
 	t.wake(id)
 }
 
-// AskAgain replaces the open questions by new ones, for which their callers go on waiting. It does not wait.
+// AskAgain restarts all pending feature requests. Their callers keep waiting for the new requests. It does not block.
 func (t *Table) AskAgain() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

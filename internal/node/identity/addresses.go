@@ -33,7 +33,7 @@ func ThisMachine() localaddr.Machine {
 	return m
 }
 
-// MachineOf returns this machine, with the interfaces of a test if it has any.
+// MachineOf is like ThisMachine, but uses the network interfaces from the test hooks if they are set.
 func MachineOf(hooks testhook.Hooks) localaddr.Machine {
 	m := ThisMachine()
 	if hooks.Interfaces != nil {

@@ -13,13 +13,13 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// Credentials are in each of our packets: the name of the cluster and the key.
+// Credentials are the cluster name and the encryption keys that identify this node's packets.
 type Credentials struct {
 	cluster string
 	hash    [4]byte        // of the name, as packets have it
 	keys    []sealed.KeyID // The first key encrypts, and all keys are accepted.
 
-	// retired has the ends of the grace periods of the keys that an agent has retired, by ID. The map never changes.
+	// retired maps the ID of each key that an agent has retired to the end of its grace period. The map is never modified.
 	retired map[string]time.Time
 
 	transport tcplink.Kind
@@ -39,7 +39,7 @@ func (c *Credentials) String() string {
 	return fmt.Sprintf("cluster %q, %s", c.cluster, key)
 }
 
-// Compare compares the credentials of another node with ours. The key is zero if it has none.
+// Compare compares another node's cluster hash and encryption key ID with ours. key is zero if that node does not encrypt.
 func (c *Credentials) Compare(cluster [4]byte, key sealed.KeyID) Mismatch {
 	switch {
 	case cluster == c.otherDefault && cluster != c.hash:
@@ -86,15 +86,15 @@ func NewCredentials(cluster string, keys []sealed.Key, transport tcplink.Kind) *
 // Cluster returns the name of the cluster. Any goroutine may call it.
 func (c *Credentials) Cluster() string { return c.cluster }
 
-// Keys returns the IDs of our keys, the primary one first.
+// Keys returns the IDs of this node's encryption keys, the primary key first.
 func (c *Credentials) Keys() []sealed.KeyID { return c.keys }
 
-// RequiresKey reports whether we refuse nodes that have no key.
+// RequiresKey reports whether we refuse nodes that have no encryption key.
 func (c *Credentials) RequiresKey() bool {
 	return len(c.keys) > 0 && !slices.Contains(c.keys, nokey.ID)
 }
 
-// SetKeys replaces our keys.
+// SetKeys replaces this node's encryption keys.
 func (c *Credentials) SetKeys(keys []sealed.Key) {
 	c.keys = make([]sealed.KeyID, len(keys))
 	for i, k := range keys {
@@ -102,7 +102,7 @@ func (c *Credentials) SetKeys(keys []sealed.Key) {
 	}
 }
 
-// Retired returns the ends of the grace periods of retired keys by ID. The caller must not change the map.
+// Retired returns when each retired encryption key's grace period ends, by key ID. The caller must not change the map.
 func (c *Credentials) Retired() map[string]time.Time { return c.retired }
 
 // SetRetired sets when the grace period of each retired key ends. The map must not change afterwards.
@@ -117,7 +117,7 @@ func (c *Credentials) Dropped() map[string]time.Time {
 	return dropped
 }
 
-// KeyNames returns the IDs of our keys as text.
+// KeyNames returns the IDs of this node's encryption keys as text.
 func (c *Credentials) KeyNames() (names []string) {
 	for _, id := range c.keys {
 		names = append(names, id.String())
@@ -137,7 +137,7 @@ func (c *Credentials) DefaultClusterHint() string {
 const defaultClusters = `by default an agent is in cluster "default" and a program in cluster "": ` +
 	"to mix them, set --cluster or Config.Cluster"
 
-// otherDefault returns the agent's default name of the cluster for the library's, and the other way round.
+// otherDefault maps the library's default cluster name to the agent's, and vice versa.
 func otherDefault(cluster string) (other string, isDefault bool) {
 	if cluster == "" {
 		return "default", true

@@ -18,7 +18,7 @@ type EnvelopeConfig struct {
 	MaxMembers int  // Zero selects the protocol's default.
 }
 
-// NewEnvelope returns the envelope for our datagrams: sealed with keys, framed without, and plain on foca's wire.
+// NewEnvelope returns the wrapping for datagrams: encryption if there are keys, otherwise a checksum, and none in foca's format.
 func (p *Self) NewEnvelope(cfg EnvelopeConfig) (link.Envelope, error) {
 	switch {
 	case p.loop.Wire().Foreign():

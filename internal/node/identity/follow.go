@@ -14,7 +14,7 @@ import (
 const (
 	// lookupEvery is about how often an advertised name is looked up.
 	lookupEvery = time.Minute
-	// watchEvery is how often the node looks whether its machine still has its address.
+	// watchEvery is how often the node checks whether its machine still has its address.
 	watchEvery = 5 * time.Second
 )
 
@@ -36,7 +36,7 @@ type follower struct {
 	FollowConfig
 	self *Self
 	name string // name is looked up periodically. It is empty if the advertised address is fixed.
-	// watched has the addresses of the node that its machine had when they were last chosen.
+	// watched holds the bound and the advertised address, each only if it was on a local interface when it was chosen.
 	watched struct{ bound, advertised netip.Addr }
 }
 
@@ -88,7 +88,7 @@ func (f *follower) run() {
 	}
 }
 
-// check moves the node if it can, and returns the text of a problem, or nothing.
+// check switches to a new address if necessary and possible. It returns a description of any remaining problem, or "".
 func (f *follower) check(mustLookUp bool) string {
 	bound, advertised := f.watched.bound, f.watched.advertised
 	if f.hasLost(bound) {
@@ -117,7 +117,7 @@ func (f *follower) check(mustLookUp bool) string {
 
 func (f *follower) hasLost(ip netip.Addr) bool { return ip.IsValid() && !f.Machine.Has(ip) }
 
-// CheckName takes a new identity if our own name has other addresses than ours.
+// CheckName resolves the advertised host name, and takes a new identity if the name no longer resolves to our address.
 func (p *Self) CheckName(m localaddr.Machine, name string, bound netip.AddrPort) {
 	found, err := m.Advertise(p.loop.Context(), name, bound)
 	p.loop.DoIfOpen(func() {

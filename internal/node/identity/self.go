@@ -15,7 +15,7 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// Self decides whether we take part, and under which identity. The loop owns it.
+// Self tracks this node's identity and whether it is active, leaving or has left. The loop owns it.
 type Self struct {
 	loop    *loop.Loop
 	keyring *link.Keyring // keyring is nil on foca's wire.
@@ -30,10 +30,10 @@ type Self struct {
 	isLeaving atomic.Bool // While isLeaving is set, writes and broadcasts are refused. Any goroutine may read it.
 }
 
-// NewSelf returns the identity of a loop's core, which may be set later.
+// NewSelf returns the Self of the node that runs l. The loop's protocol core may be set later.
 func NewSelf(l *loop.Loop) *Self { return &Self{loop: l, lookups: make(problem.ErrorLog)} }
 
-// A Departure is the handover before we announce that we leave.
+// A Departure tracks the handover of pending data that precedes the announcement that this node leaves.
 type Departure struct {
 	done   chan struct{}
 	failed error // failed may be read once done is closed.
@@ -61,10 +61,10 @@ func (p *Self) BeginLeave() (d *Departure, isFirst bool) {
 	return p.departure, isFirst
 }
 
-// IsPending reports whether a departure has neither been completed nor been called off by a return.
+// IsPending reports whether a departure is still in progress: it has neither completed nor been cancelled by a rejoin.
 func (p *Self) IsPending(d *Departure) bool { return !p.left && p.departure == d }
 
-// NotifyLeft has a channel closed when the node has left or has come back.
+// NotifyLeft closes done as soon as the node has left or has rejoined.
 func (p *Self) NotifyLeft(done chan<- struct{}) { p.leaving = append(p.leaving, done) }
 
 // HasLeft reports whether the node has left and has not come back.
@@ -90,7 +90,7 @@ func (p *Self) Close() { endedNodes.add(p.loop.Core().Self().ID) }
 // maxPrevious is how many of our previous generations may still be addressed by packets.
 const maxPrevious = 16
 
-// EndLeave notes that we have left or have come back, and ends the calls of Leave.
+// EndLeave records that the node has left, or rejoined if left is false, and unblocks the waiting calls of Leave.
 func (p *Self) EndLeave(left bool) {
 	if p.left = left; !left {
 		p.departure = nil
@@ -109,8 +109,8 @@ func (p *Self) Rejoined(old swim.ID) {
 	p.hasOvertaken = p.loop.Core().Self().ID.Generation() > old.Generation()+1 && !p.loop.Wire().Foreign()
 }
 
-// Run takes a further step if the core has had to overtake an earlier process whose clock was ahead. The core exceeds that
-// generation by one, so the other members would not report a restart.
+// Run raises the generation by restartStep if the core has had to supersede an earlier process whose clock was ahead. The core
+// exceeds that process's generation by only one, which other members would not report as a restart.
 func (p *Self) Run() {
 	self := p.loop.Core().Self()
 	if p.hasOvertaken && self.Active() {
@@ -135,7 +135,7 @@ func (p *Self) isOurs(to sealed.Party[swim.Addr]) (addr, generation bool) {
 	return addr || to.Generation == 0, addr && p.WasOurs(to.Generation)
 }
 
-// WasOurs reports whether this process has had a generation.
+// WasOurs reports whether this process has used the given generation.
 func (p *Self) WasOurs(generation uint64) bool {
 	return generation == p.loop.Core().Self().ID.Generation() || slices.Contains(p.generations, generation)
 }
@@ -166,7 +166,7 @@ func (p *Self) renew(at netip.AddrPort) error {
 	return err
 }
 
-// restartStep is the least difference between the generations of two processes that other members take for a restart.
+// restartStep is the smallest increase in generation that other members interpret as a restart.
 const restartStep = 100
 
 // FirstID returns the identity of a node that starts. Its generation is the time, unless the previous node at the same

@@ -60,8 +60,8 @@ func (m *Machine) askForMaps(now swim.Instant) {
 	}
 }
 
-// copyFromOlder lets a node that was alone copy the maps of the oldest member, even if its own are equal. Until then
-// they do not count, and each member that joins through it has to look for another source (rule J1).
+// copyFromOlder makes a node that was alone copy the oldest member's maps, even if its own are equal. Until then its maps are not
+// accepted as the cluster's, and each member that joins through it has to find another source (rule J1).
 func (m *Machine) copyFromOlder(now swim.Instant) {
 	if !m.hasHeardOlder || m.founding.hasFounded || now < m.rejoinAt {
 		return

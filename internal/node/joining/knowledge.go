@@ -7,12 +7,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides whether a node knows its cluster, and so may say that something does not exist (rules J8 and J9).
+// This file decides whether a node knows enough of its cluster to answer a lookup with "not found" (rules J8 and J9).
 
 // A Knowledge says whether a node knows its cluster, or why it does not.
 type Knowledge uint8
 
-// The answers of [Machine.Knowledge]. The node has joined or started a cluster in all but the first.
+// The results of [Machine.Knowledge]. All except StillJoining mean that the node has joined or started a cluster.
 const (
 	StillJoining     Knowledge = iota
 	AwaitingCall               // The seeds have refused the connection, but other members may be about to call.
@@ -22,10 +22,10 @@ const (
 	Knows
 )
 
-// callTime is how long the members of a cluster may take to call a seed that they have lost.
+// callTime is how long the members of a cluster may take to contact a seed that they have lost.
 const callTime = 10 * time.Second
 
-// A founding is what a node has learned since it started a cluster. It is zero once the node has copied another member.
+// A founding is the state of a node that started its own cluster. It is reset once the node copies another member's maps.
 type founding struct {
 	hasFounded bool
 	isLone     bool         // The node has met no member yet.
@@ -35,7 +35,7 @@ type founding struct {
 	isAwaitingOthers bool
 }
 
-// A refresh takes a node that has joined through the stages again.
+// A refresh makes a node that has already joined fetch the maps, the member list and the metadata again.
 type refresh struct {
 	// seed is the member whose state a call of Join waits for. It is zero if the node does not know its cluster until the
 	// refresh has ended.
@@ -82,7 +82,7 @@ func (m *Machine) areSeedsAbsent() bool {
 	return m.cfg.Seeds.IsLooking() && !m.cfg.Seeds.MayHideCluster()
 }
 
-// followFounding awaits the proof that a founder was first, and begins to catch up if a member turns up that may know more.
+// followFounding waits for proof that no cluster existed before ours, and starts a refresh if a new member may have more state.
 func (m *Machine) followFounding(now swim.Instant) {
 	f := &m.founding
 	if !f.hasFounded || m.standing.IsRefreshing {
@@ -127,7 +127,7 @@ func (m *Machine) Refresh(seed swim.ID, now swim.Instant) {
 	m.copies = copySchedule{isOn: true, due: now.Add(firstCopyPause), pause: firstCopyPause}
 }
 
-// firstCopyPause is how long a refresh leaves to the copy that usually begins when a member is met.
+// firstCopyPause delays a refresh's first request for the maps, because meeting a member usually starts a copy anyway.
 const firstCopyPause = 25 * time.Millisecond
 
 // followRefresh ends a refresh that is complete, has run out of time, or has no member left to copy.

@@ -23,7 +23,7 @@ const (
 	Joined
 )
 
-// A Standing is what a node tells the members that copy its maps.
+// A Standing is a node's join progress, which it reports to the members that copy its maps.
 type Standing struct {
 	Stage Stage
 	// WasAlone says that the node has found no cluster, and has not copied the maps of one since.
@@ -67,7 +67,7 @@ type Metadata interface {
 	CopyOnce(from swim.ID)
 }
 
-// A Config has what a machine reads, and takes what it asks for.
+// A Config provides the state that a Machine reads and the callbacks through which it acts.
 type Config struct {
 	Core     Records
 	Seeds    Seeds
@@ -86,7 +86,7 @@ type Config struct {
 	AskForList func(to swim.ID, byStream bool)
 	// CopyMaps begins to copy the maps of a member, outside of a search, unless a copy is running.
 	CopyMaps func(from swim.ID)
-	// GaveUp is told of the only other member if that has left before its maps were copied.
+	// GaveUp is called if the only other member has left before its maps were copied.
 	GaveUp func(source swim.ID)
 }
 
@@ -135,7 +135,7 @@ func (m *Machine) Standing() Standing {
 // HaveSeedsHadTime reports whether a member was heard, or the seeds have had their time to answer.
 func (m *Machine) HaveSeedsHadTime() bool { return m.seedsHadTime }
 
-// Heard notes a packet of a member.
+// Heard records that a packet arrived from a member.
 func (m *Machine) Heard(from swim.ID) {
 	if !m.standing.HasMaps() || m.standing.WasAlone {
 		m.sources.note(from, false)
@@ -154,7 +154,7 @@ func (m *Machine) Restart() {
 	m.members.begin()
 }
 
-// A Copy is a comparison with another member that has ended, after which the node has all entries of that member.
+// A Copy describes a completed map synchronisation, after which the node has all entries of the other member.
 type Copy struct {
 	From swim.ID
 	// HasJoined says that the member had the maps and the member list of its cluster throughout.
@@ -201,7 +201,7 @@ func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
 	}
 }
 
-// Advance moves on as far as possible. The view of the members has to be up to date.
+// Advance moves through as many join stages as possible. The node's member list must be up to date.
 func (m *Machine) Advance(now swim.Instant) {
 	m.followSeeds()
 	if !m.standing.IsRefreshing && m.isAlone(now) && m.mayStartCluster() {

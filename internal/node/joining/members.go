@@ -11,10 +11,9 @@ import (
 
 // A memberSync finds out when a joining node knows the members of its cluster (rules J5 and J6).
 //
-// Any member's list will not do: a seed may be joining itself. A member that has the complete maps also has
-// the complete list, so the list has to come from such a member. Usually that is the seed, and nothing more is
-// sent. After the list, the node waits for the names and tags of the members that it knows at that moment, so
-// members that join later do not delay it.
+// Not every member's list is complete: a seed may be joining itself. A member that has the complete maps also has the complete
+// list, so the list has to come from such a member. Usually that is the seed, and nothing more is sent. After the list, the node
+// waits for the names and tags of the members that it knows at that moment, so members that join later do not delay it.
 type memberSync struct {
 	core       Records
 	metadata   Metadata
@@ -67,7 +66,7 @@ func (m *Machine) HandlePacket(packet link.Packet, handle func() error) error {
 // AwaitedMetadata returns a member whose name and tags are missing. The stage must be AwaitingMetadata.
 func (m *Machine) AwaitedMetadata() swim.ID { return m.members.missing[len(m.members.missing)-1].ID }
 
-// A listPage is a feed that may be the end of a member's list.
+// A listPage describes a feed packet, which carries member records and may be the last page of a member list.
 type listPage struct {
 	from       swim.ID
 	isWhole    bool // The feed has the whole list.
@@ -143,7 +142,7 @@ func (s *memberSync) followList(now swim.Instant) (isOver bool) {
 	return false
 }
 
-// postpone sets the time for the next question. The pause doubles with each, so a slow source gets few.
+// postpone schedules the next request for the member list. The delay doubles each time, so a slow source gets few requests.
 func (s *memberSync) postpone(now swim.Instant) {
 	s.askAt = now.Add(s.core.Config().RoundTrip << min(s.asked, 8))
 }

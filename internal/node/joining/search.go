@@ -14,7 +14,7 @@ import (
 const (
 	// maxSources is how many members a pass asks for their maps.
 	maxSources = 8
-	// maxPasses is how many passes follow the first before the wait counts as a long one.
+	// maxPasses is how many passes may follow the first before search.isLong is set.
 	maxPasses = 8
 )
 
@@ -40,7 +40,7 @@ const (
 // An Outcome is the result of a [Step]. It is zero for a pause.
 type Outcome struct {
 	HasFailed bool
-	// IsWaiting says that the member knows of a seed or of another member that may have more.
+	// IsWaiting says that the member knows of a seed or of another member that may have more map entries.
 	IsWaiting bool
 }
 

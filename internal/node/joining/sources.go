@@ -2,11 +2,11 @@ package joining
 
 import "github.com/selkie-go/selkie/swim"
 
-// sources are the members that the node has heard while its maps were not those of a cluster, each with whether its
-// entries have been copied. The zero value is empty.
+// sources holds the members heard from before the node had its cluster's maps. The value says whether the member's entries have
+// been copied. The zero value is empty.
 type sources map[swim.ID]bool
 
-// maxNoted is how many sources are noted before they have been copied. The first ones are those that let the node in.
+// maxNoted limits how many uncopied sources are recorded. The earliest are kept, because the node joined through them.
 const maxNoted = 64
 
 func (s *sources) note(id swim.ID, isCopied bool) {

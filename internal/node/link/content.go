@@ -2,14 +2,14 @@ package link
 
 import "github.com/selkie-go/selkie/swim"
 
-// A Packet is a packet of the protocol, with what the node needs of its header.
+// A Packet is a SWIM protocol packet, together with the header fields that the node needs.
 type Packet struct {
 	Data     []byte
 	From, To swim.ID // From and To are zero if the header is unreadable or in another program's format.
 	kind     swim.Message
 }
 
-// Is reports whether the packet has a header, and is of a kind.
+// Is reports whether the packet has a readable header and the given message type.
 func (p Packet) Is(kind swim.Message) bool { return p.From != swim.ID{} && p.kind == kind }
 
 // ReadPacket reads the header of a packet.
@@ -21,7 +21,7 @@ func ReadPacket(data []byte) Packet {
 	return Packet{data, from, to, kind}
 }
 
-// A Content is the payload of a datagram, read as its channel says.
+// A Content is the payload of a datagram, decoded as a packet or a message depending on its channel.
 type Content struct {
 	Packet  Packet  // Packet.Data is nil unless the channel is ChannelProtocol.
 	Message Message // Message.Kind is 0 unless the channel is ChannelMessages and the message is readable.

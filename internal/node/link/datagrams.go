@@ -31,15 +31,15 @@ type Datagrams struct {
 	sent, sentBytes, refused uint64 // refused: by the transport
 }
 
-// NewDatagrams returns the datagrams of a socket.
+// NewDatagrams returns a Datagrams that sends and receives through transport.
 func NewDatagrams(transport Socket, envelope Envelope, log *slog.Logger) *Datagrams {
 	return &Datagrams{transport: transport, envelope: envelope, log: log, inbox: newInbox()}
 }
 
-// MaxDatagram is the most bytes of a datagram.
+// MaxDatagram is the maximum size of a datagram in bytes.
 const MaxDatagram = 65535
 
-// Box returns the encryption of our datagrams. It is nil until the node has a key.
+// Box returns the state that encrypts and decrypts datagrams. It is nil until the node has an encryption key.
 func (d *Datagrams) Box() *sealed.Box[swim.Addr] {
 	if r := d.Keyring(); r != nil && r.sealed != nil {
 		return r.sealed.box
@@ -47,7 +47,7 @@ func (d *Datagrams) Box() *sealed.Box[swim.Addr] {
 	return nil
 }
 
-// Keyring returns the envelope of our datagrams, or nil on the wire of another program.
+// Keyring returns the envelope as a Keyring, or nil if the node uses foca's wire format.
 func (d *Datagrams) Keyring() *Keyring {
 	r, _ := d.envelope.(*Keyring)
 	return r
@@ -99,7 +99,7 @@ func (d *Datagrams) read(b []byte) (received, error) {
 	return p, nil
 }
 
-// Arrived has a signal when datagrams wait for [Datagrams.Take].
+// Arrived returns a channel that is signalled when datagrams are ready for [Datagrams.Take].
 func (d *Datagrams) Arrived() <-chan struct{} { return d.inbox.wake }
 
 // A Datagram is a received datagram with its content, or with the reason why it was refused.
@@ -147,10 +147,10 @@ func (d *Datagrams) Send(to swim.ID, channel uint8, payload []byte) {
 	d.write(d.sealed, to.Addr().AddrPort())
 }
 
-// Overhead returns the most bytes that the envelope adds. Any goroutine may call it.
+// Overhead returns the maximum number of bytes that the envelope adds. Any goroutine may call it.
 func (d *Datagrams) Overhead() int { return d.envelope.Overhead() }
 
-// MaxOverhead is what Overhead can become if the node gets a key. Any goroutine may call it.
+// MaxOverhead returns the value that Overhead would have with an encryption key. Any goroutine may call it.
 func (d *Datagrams) MaxOverhead() int {
 	if d.Keyring() != nil {
 		return sealed.Overhead

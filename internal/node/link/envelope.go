@@ -15,9 +15,9 @@ const (
 	ChannelMessages              // The payload is a [Message].
 )
 
-// An Envelope protects payloads on their way. Only one goroutine may use it.
+// An Envelope wraps datagram payloads, usually with a checksum or encryption. Only one goroutine may use it.
 type Envelope interface {
-	// Overhead returns the most bytes that wrap adds.
+	// Overhead returns the maximum number of bytes that wrap adds.
 	Overhead() int
 	// wrap appends a payload in its envelope to dst.
 	wrap(dst []byte, to swim.ID, channel uint8, payload []byte) []byte
@@ -51,7 +51,7 @@ func (plainEnvelope) unwrap(datagram []byte, _ netip.AddrPort) (unwrapped, error
 
 func (plainEnvelope) refused(map[string]uint64) {}
 
-// A framedEnvelope adds a checksum and the cluster. It protects against accidents.
+// A framedEnvelope adds a checksum and a cluster identifier. It detects corrupt and stray datagrams, but not forgeries.
 type framedEnvelope struct {
 	cluster frame.Cluster
 	faults  [frame.NumFaults]uint64

@@ -15,7 +15,7 @@ type Held struct{ stream *Stream }
 const (
 	// maxHeldMessage bounds the bytes of a message on a held stream.
 	maxHeldMessage = MaxHeader + 256
-	// heldWriteTime is how long a write may take. The other side always reads, and the system has room.
+	// heldWriteTime is the write timeout. It can be short, because the peer always reads and the socket buffer has room.
 	heldWriteTime = time.Second
 	// heldKeepAlive is the TCP keep-alive interval. It stops firewalls from dropping an idle stream, or detects that they have.
 	heldKeepAlive = 25 * time.Second
@@ -61,7 +61,7 @@ func (s *Stream) Hold() *Held {
 	return &Held{s}
 }
 
-// HasKeysInUse reports whether a stream has begun since the keys last changed.
+// HasKeysInUse reports whether the stream was opened after the latest change of the encryption keys.
 func (s *Streams) HasKeysInUse(h *Held) bool { return h.stream.secrets == s.secrets.Load() }
 
 // Read waits for the next message.

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// maxKept is how many streams each side keeps open between messages: half of a listener's places.
+	// maxKept is how many streams each side keeps open between messages: half of a listener's connection limit.
 	maxKept = 128
 	// keptTime is how long the dialler keeps an idle stream. The other side waits twice as long.
 	keptTime = 20 * time.Second

@@ -12,9 +12,9 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// A Keyring is an [Envelope] that follows the keys of a node. Without keys, or if the entry [nokey.Key] comes first, it
-// sends datagrams with only a checksum. It accepts such datagrams only without keys or with that entry. Nothing that
-// it receives changes this.
+// A Keyring is an [Envelope] that uses the node's current encryption keys. Without keys, or if the entry [nokey.Key] comes first,
+// it sends datagrams with only a checksum. It accepts such datagrams only without keys or with that entry. Nothing that it
+// receives changes this.
 type Keyring struct {
 	cfg    sealed.Config[swim.Addr]
 	clock  func() swim.Instant
@@ -35,7 +35,7 @@ func NewKeyring(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (*Keyri
 	return r, r.SetKeys(cfg.Keys)
 }
 
-// SetKeys replaces the keys. After an error nothing has changed.
+// SetKeys replaces the encryption keys. After an error nothing has changed.
 func (r *Keyring) SetKeys(all []sealed.Key) (err error) {
 	cfg := r.cfg
 	cfg.Keys = slices.DeleteFunc(slices.Clone(all), func(k sealed.Key) bool { return k == nokey.Key })
@@ -60,17 +60,17 @@ func (r *Keyring) SetKeys(all []sealed.Key) (err error) {
 	return nil
 }
 
-// NoteMove begins the session for a new address of the node.
+// NoteMove starts a new encryption session after the node's address has changed.
 func (r *Keyring) NoteMove() {
 	if r.sealed != nil {
 		r.sealed.box.Rekey(int64(r.clock()))
 	}
 }
 
-// AcceptsClear reports whether senders need no key.
+// AcceptsClear reports whether unencrypted datagrams are accepted.
 func (r *Keyring) AcceptsClear() bool { return !r.hasKeys || r.hasNoKeyEntry }
 
-// Uses returns the state of each entry, the primary one first.
+// Uses returns the usage of each encryption key, including the entry for unencrypted traffic. The primary key comes first.
 func (r *Keyring) Uses() (uses []sealed.KeyUse) {
 	if r.hasKeys {
 		uses = r.sealed.box.Keys()

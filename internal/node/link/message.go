@@ -23,7 +23,7 @@ type Message struct {
 // A Kind is the first byte of a message.
 type Kind uint8
 
-// The kinds. docs/internals/wire.md has their bodies.
+// The message kinds. docs/internals/wire.md specifies the body of each.
 const (
 	KindPing     Kind = iota + 1 // A ping is answered with a pong.
 	KindPong                     // A pong answers KindPing or KindWho, and repeats its number.
@@ -47,7 +47,7 @@ const (
 // ErrMessage is the error for bytes that cannot be read, and for an answer of the wrong kind.
 var ErrMessage = errors.New("selkie: not a message of a node")
 
-// AppendMessage appends a message up to its body.
+// AppendMessage appends a message header to b. The caller appends the body.
 func AppendMessage(b []byte, kind Kind, from, to swim.ID) []byte {
 	return AppendID(AppendID(append(b, byte(kind)), from), to)
 }
@@ -90,7 +90,7 @@ func ReadMessage(b []byte) (m Message, ok bool) {
 // MaxHeader is the largest size of a message without its body, which it reaches with two IPv6 addresses that have zones.
 const MaxHeader = 1 + 2*(1+18+16+8)
 
-// CutShort cuts off bytes that have their length in a byte before them.
+// CutShort splits b after a field with a one-byte length prefix, and returns the field's content and the remaining bytes.
 func CutShort(b []byte) (head, rest []byte, ok bool) {
 	if len(b) == 0 || len(b) < 1+int(b[0]) {
 		return nil, nil, false

@@ -112,7 +112,7 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	return nil, &StrangerError{Cluster: cluster, Key: key, OtherVersion: illegible != nil, cause: err}
 }
 
-// A StrangerError is about a node that dialled us with other credentials.
+// A StrangerError reports an incoming connection with another cluster name, encryption key, version or transport.
 type StrangerError struct {
 	Cluster      [4]byte
 	Key          sealed.KeyID

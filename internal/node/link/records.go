@@ -36,13 +36,13 @@ type Stream struct {
 // IsKept reports whether a stream that we have accepted may carry further messages.
 func (s *Stream) IsKept() bool { return s.isKept }
 
-// Source returns the address of the other side. It is zero if the transport has addresses of its own.
+// Source returns the peer's IP address. It is zero if the transport does not use IP addresses.
 func (s *Stream) Source() netip.Addr {
 	at, _ := netip.ParseAddrPort(s.conn.RemoteAddr().String())
 	return at.Addr().Unmap()
 }
 
-// Transit returns how long ago the latest message to us began.
+// Transit returns the time since the latest incoming message began to arrive.
 func (s *Stream) Transit() time.Duration { return time.Since(s.began) }
 
 func random(b []byte) { crand.Read(b) } // crypto/rand.Read never fails.

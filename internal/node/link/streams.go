@@ -40,10 +40,10 @@ type StreamsConfig struct {
 	OnlyTCP    bool // The transport has only TCP, and opens connections with a handshake of its own.
 	// MayKeep reports whether a member is known to read further messages from a stream. It does not wait.
 	MayKeep func(swim.ID) bool
-	// Failed, if set, is told of a member to which a stream did not open, or not soon, or has stalled. isBlocked says
-	// that the application's data is stuck as it would be behind a firewall. It may wait.
+	// Failed, if set, is called when a stream to a member fails to open, opens slowly or stalls. isBlocked says that application
+	// data is stuck as it would be behind a firewall. Failed may block.
 	Failed func(to swim.ID, isBlocked bool)
-	// Stranger is told of a node that we have dialled, and that uses another transport. It may wait.
+	// Stranger is called when a node that we dialled turns out to use another transport. It may block.
 	Stranger func(net.Addr, tcplink.Kind)
 
 	Context context.Context // Context ends when the node closes.
@@ -66,7 +66,7 @@ type Streams struct {
 	count, refused atomic.Uint64
 }
 
-// NewStreams returns the streams of a transport. [Streams.SetSecrets] explains the secrets.
+// NewStreams returns a Streams that uses cfg.Transport. [Streams.SetSecrets] explains the secrets.
 func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
 	s := &Streams{cfg: cfg}
 	s.secrets.Store(&secrets)
@@ -74,8 +74,8 @@ func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
 	return s
 }
 
-// SetSecrets replaces the secrets, and closes the streams that wait for a message. We dial with the first, and accept
-// all. A nil one stands for streams that are not sealed, which needs TLS beneath.
+// SetSecrets replaces the stream encryption secrets, and closes idle streams. Outgoing streams use the first secret, and incoming
+// streams may use any. A nil secret stands for unsealed streams, which require a TLS transport.
 func (s *Streams) SetSecrets(secrets ...*sealed.Streams) {
 	s.secrets.Store(&secrets)
 	s.kept.closeAll()
@@ -106,9 +106,9 @@ func isReset(err error) bool {
 // A Question is a message in two parts, so that a large payload need not be copied.
 type Question struct {
 	Head, Payload []byte
-	// Unless they are zero, the question fails if its stream does not open in time, or then makes no
-	// progress for the time of Silence. Bytes that wait in buffers or at a relay show no progress, so the time for the
-	// question and for an answer of AnswerSize is added.
+	// Opening is the timeout for opening the stream, and Silence the timeout for a stall afterwards. Neither applies if Opening
+	// is zero. Bytes in buffers or at a relay show no progress, so Silence is extended by the time to transfer the question and
+	// an answer of AnswerSize bytes.
 	Opening, Silence time.Duration
 	AnswerSize       int
 	// Flight, if set, is told when the stream is open and when the member has read the question.
@@ -120,7 +120,7 @@ type Question struct {
 	unopened *time.Timer // unopened reports the stream as slow unless it opens in time.
 }
 
-// slowOpening is after how long a stream that has not opened is reported, while it is still tried.
+// slowOpening is how long a stream may take to open before it is reported as slow. The attempt continues.
 const slowOpening = time.Second
 
 // Ask sends a message to a member and passes each answer to handle, the last one only if it has a body. It
@@ -296,7 +296,7 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	}
 }
 
-// Accept passes the connections of others to serve, which calls [Streams.Serve], until the node is closed.
+// Accept passes incoming connections to serve, which calls [Streams.Serve], until the node is closed.
 func (s *Streams) Accept(serve func(net.Conn) error) {
 	defer s.kept.closeAll()
 	for {
@@ -345,7 +345,7 @@ func (s *Streams) next(opened *Stream) (Message, error) {
 	return opened.read(s.cfg.MaxMessage)
 }
 
-// renewDeadline gives a stream that we have accepted the time for its allowance, from now on. It reports false if the
+// renewDeadline resets an accepted stream's deadline to allow for the transfer of s.allowance bytes. It reports false if the
 // transport has too many such streams.
 //
 // It is called again for each full record, so that a transfer that shares a narrow link with many others is not cut off
@@ -383,7 +383,7 @@ func (s *Streams) Serve(conn net.Conn, answer func(*Stream, Message) error) erro
 	}
 }
 
-// awaitNext reports whether another message begins in time, and with the keys in use.
+// awaitNext reports whether another message begins before the idle timeout, and the stream's encryption keys are still current.
 func (s *Streams) awaitNext(opened *Stream) bool {
 	_ = opened.conn.SetDeadline(time.Now().Add(2 * keptTime)) // If the transport has no deadlines, the other side closes the stream.
 	err := opened.readRecord()

@@ -34,12 +34,12 @@ type watchdog struct {
 const (
 	// maxSharing bounds by what factor other streams extend the time for a paced transfer. They may be stalled too.
 	maxSharing = 8
-	// quietTime is more than a link of 256 kbit/s takes for the first window of streams.
+	// quietTime exceeds the time that a 256 kbit/s link needs to carry the initial send window for streams.
 	quietTime = 3 * time.Second
 )
 
 // IsCrowded reports whether so many transfers of ours are running that they may fill the link. If none has succeeded for a
-// minute, they are rather stuck. s may be nil.
+// minute, they are more likely stuck. s may be nil.
 func (s *Streams) IsCrowded() bool {
 	return s != nil && s.asking.Load() > maxSharing && time.Since(*s.moved.Load()) < time.Minute
 }

@@ -21,7 +21,7 @@ type waitingIntroduction struct {
 	due    swim.Instant
 }
 
-// maxWaitingIntroductions is more than a core leaves unanswered at a time.
+// maxWaitingIntroductions exceeds the number of unanswered introductions that the protocol core can have at once.
 const maxWaitingIntroductions = 16
 
 func (i *introducer) isIntroduction(to swim.ID, packet link.Packet) bool {

@@ -14,7 +14,7 @@ type lateProbes struct {
 
 const maxLateScore = 30
 
-// follow takes the numbers of probes that the core has begun, and that were answered.
+// follow updates the score from the core's counts of started and answered probes.
 func (l *lateProbes) follow(begun, answered uint64) {
 	if answered != l.answered && l.isLate {
 		l.score = min(l.score+1, maxLateScore)

@@ -61,8 +61,8 @@ func NewMonitor(cfg Config) *Monitor {
 	}
 }
 
-// FollowProbe follows the running probe after a timer event, for which the core has sent some packets. If the probe
-// reaches its indirect stage, its ping is also sent over a stream.
+// FollowProbe tracks the current probe after a timer event. sent holds the packets that the core sent for that event. If the
+// probe reaches its indirect stage, its ping is also sent over a stream.
 func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID]) {
 	target, isOpen := m.loop.Core().Probing()
 	if timer == swim.TimerProbe {
@@ -84,7 +84,7 @@ func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID
 	}
 }
 
-// WhyProbesAreLate returns the text of a problem if nearly all probes are answered late, and otherwise nothing.
+// WhyProbesAreLate returns a problem description if nearly all probes are answered late, and otherwise "".
 func (m *Monitor) WhyProbesAreLate() string {
 	if !m.late.areUsual || m.loop.Core().NumActive() == 0 {
 		return ""
@@ -133,10 +133,10 @@ func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.watcher.se
 // HoldsStreams reports whether an idle stream of ours and one of another member are open.
 func (m *Monitor) HoldsStreams() bool { return m.watcher.hasOpen(true) && m.watcher.hasOpen(false) }
 
-// AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
+// AwaitGoodbyes waits until the final messages queued on idle streams have been written, or the context ends.
 func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.watcher.awaitGoodbyes(ctx) }
 
-// NoteDatagram notes that a valid datagram has arrived. The packet is zero if it had a message.
+// NoteDatagram notes that a valid datagram has arrived. packet is zero if the datagram carried a [link.Message].
 func (m *Monitor) NoteDatagram(packet link.Packet) {
 	m.hasDatagram = true
 	for _, answer := range []swim.Message{swim.MessageAck, swim.MessageFeed} {

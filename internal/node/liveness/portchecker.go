@@ -50,7 +50,7 @@ func (d *portChecker) dial(to swim.ID) {
 	}
 }
 
-// A portCheck asks the machine of a member. It returns 0 if it has learnt nothing.
+// A portCheck tests whether a member's port is closed. It returns 0 if the result is inconclusive.
 type portCheck = func(context.Context) swim.Dialled
 
 // way returns the check for a member, or nil if the transport does not support one.
@@ -86,7 +86,7 @@ func (d *portChecker) take(to swim.ID, result swim.Dialled) {
 	if d.refused++; d.streams == nil || d.refuser == nil {
 		return
 	}
-	// A dying process may lose this socket last, which then swallows a datagram. Rule 11.3.
+	// A dying process may close its UDP socket last, so an early datagram may not be refused (rule 11.3).
 	waits := []time.Duration{d.roundTrip / 64, d.roundTrip / 16, d.roundTrip / 4}
 	if !d.isReached(to) { // Other members may have made the address up, so it gets only one datagram.
 		waits = waits[2:]

@@ -17,7 +17,7 @@ type portQueue struct {
 }
 
 const (
-	// Tests are gapPerMember apart for each active member, and at most longestGap.
+	// The interval between tests is gapPerMember times the number of active members, capped at longestGap.
 	gapPerMember, longestGap = 250 * time.Microsecond, 100 * time.Millisecond
 	// headStart is how long before its turn a test may begin, so that the first few tests do not wait.
 	headStart = 500 * time.Millisecond
@@ -45,7 +45,7 @@ func (q *portQueue) due() swim.Instant {
 	return q.usedTill.Add(-headStart)
 }
 
-// take returns the members to test now, in a cluster of some size. It skips those that are no longer suspects.
+// take returns the members to test now, given the cluster size. It skips those that are no longer suspects.
 func (q *portQueue) take(now swim.Instant, members int, isSuspect func(swim.ID) bool) (due []swim.ID) {
 	for q.due() <= now {
 		if id := q.waiting[0]; isSuspect(id) {

@@ -37,7 +37,7 @@ func (p *streamProber) started(packets []swim.Datagram[swim.ID]) {
 	}
 }
 
-// begin returns the member to probe over a stream, if there is one. unanswered is the target of the core.
+// begin returns the member to probe over a stream, if any. unanswered is the target of the core's current probe.
 func (p *streamProber) begin(unanswered swim.ID) (to swim.ID, ok bool) {
 	if p.to == (swim.ID{}) || p.to != unanswered || p.running {
 		return swim.ID{}, false

@@ -22,7 +22,7 @@ type timing struct {
 	began  time.Time
 }
 
-// maxTimings is more than the introductions and pings that a core leaves unanswered at a time.
+// maxTimings exceeds the number of unanswered introductions and pings that the protocol core can have at once.
 const maxTimings = 12
 
 // sent notes a question in a datagram. An earlier one to the same member was probably lost.

@@ -54,10 +54,10 @@ type heldStream struct {
 }
 
 const (
-	// maxTaken bounds the streams of others. In a mass join, the seed is next on the ring for all at first.
+	// maxTaken limits incoming idle streams. Early in a mass join, the seed is every member's successor on the ring.
 	maxTaken   = 8
 	maxOpening = 4
-	// minOpenTimeout is the least time that a stream has to open. It lets TCP repeat a lost segment.
+	// minOpenTimeout is the minimum timeout for opening a stream. It lets TCP retransmit a lost segment.
 	minOpenTimeout = 2 * time.Second
 )
 
@@ -110,12 +110,12 @@ func (h *streamWatcher) openIfDue() {
 	h.begin(&heldStream{self: h.core.Self().ID, peer: to, isOurs: true, isAnswered: true})
 }
 
-// hasOpen reports whether a stream is open that we have dialled, or else that another member has.
+// hasOpen reports whether an outgoing stream is open or, if isOurs is false, an incoming stream.
 func (h *streamWatcher) hasOpen(isOurs bool) bool {
 	return slices.ContainsFunc(h.open, func(s *heldStream) bool { return s.isOurs == isOurs })
 }
 
-// mayHold reports whether a stream is between two active members, under a key that is in use.
+// mayHold reports whether a stream is between two active members, and uses the current encryption keys.
 func (h *streamWatcher) mayHold(s *heldStream) bool {
 	self := h.core.Self()
 	return self.Active() && self.ID == s.self && loop.IsActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
@@ -211,7 +211,7 @@ func (h *streamWatcher) read(s *heldStream, held *link.Held) {
 	}
 }
 
-// take handles a message of the other side. The goodbye of a member that leaves has a packet which says so.
+// take handles a message from the peer. The final message of a leaving member contains a packet that announces the leave.
 func (h *streamWatcher) take(s *heldStream, m link.Message) {
 	switch {
 	case m.From != s.peer:
@@ -232,7 +232,7 @@ func (h *streamWatcher) remove(s *heldStream) {
 	}
 }
 
-// release announces the end of a stream. Without that, the end of a member that leaves would overtake its gossip.
+// release ends a stream with a final message. Otherwise the peer would see the stream break before it hears of our leave.
 func (h *streamWatcher) release(s *heldStream) {
 	var packet []byte
 	if h.core.Self().State == swim.Left {

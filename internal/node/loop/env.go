@@ -16,9 +16,9 @@ import (
 // ErrClosed is the error of calls to a node that was closed.
 var ErrClosed = errors.New("selkie: node is closed")
 
-// An Env is what all parts of a node share: its lifetime, its clock, its log, and the way onto the goroutine of
-// the loop. It has nothing of the protocol. Parts wait for answers, lookups and the disk on goroutines of
-// their own, and hand the results to the loop.
+// An Env is what all parts of a node share: its lifetime, its clock, its log, and a way to run functions on the event loop. It
+// holds no protocol state. Parts wait for answers, lookups and the disk on goroutines of their own, and hand the results to the
+// loop.
 type Env struct {
 	log     *slog.Logger
 	started time.Time
@@ -87,7 +87,7 @@ const Never = swim.Instant(math.MaxInt64)
 // ClockStart is the time of the clock when the node starts. It is not 0, because that instant means never.
 const ClockStart = swim.Instant(time.Second)
 
-// Clock returns the time for the core.
+// Clock returns the current time on the monotonic clock that the protocol core uses.
 func (e *Env) Clock() swim.Instant { return ClockStart.Add(time.Since(e.started)) }
 
 // Do runs f on the loop, and returns when its effects can be seen.
@@ -110,7 +110,7 @@ func (e *Env) DoIfOpen(f func()) { _ = e.Do(f) }
 // DoErr runs f on the loop, and returns the error of f or [ErrClosed].
 func (e *Env) DoErr(f func() error) error { return e.doErr(f, false) }
 
-// DoQuietly is like DoErr, but saves the loop a turn. f may send a message, but must not change the core or what is due soon.
+// DoQuietly is like DoErr, but saves a loop iteration. f may send a message, but must not change the core or imminent deadlines.
 func (e *Env) DoQuietly(f func() error) error { return e.doErr(f, true) }
 
 func (e *Env) doErr(f func() error, isQuiet bool) error {
@@ -121,7 +121,7 @@ func (e *Env) doErr(f func() error, isQuiet bool) error {
 	return failed
 }
 
-// LogDropped logs an error of the core, which has counted it.
+// LogDropped logs a non-nil error at debug level. The protocol core counts its own errors.
 func (e *Env) LogDropped(err error) {
 	if err != nil && e.log.Enabled(e.ctx, slog.LevelDebug) {
 		e.log.Debug("ignored", "reason", err)

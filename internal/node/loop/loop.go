@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Loop is the protocol, which one goroutine owns. Only the node and the parts that drive the core in many
-// ways have it. The others get its [Records], or single functions.
+// A Loop holds the protocol state, which one goroutine owns. Only the node and the components that need much of the core's API
+// get the Loop. Other components get its [Records], or individual callbacks.
 type Loop struct {
 	*Env
 	core    Core
@@ -41,7 +41,7 @@ func (l *Loop) SetCore(core Core) { l.core = core }
 // Core returns the protocol's state machine.
 func (l *Loop) Core() Core { return l.core }
 
-// Outbox returns the runtime for all inputs of the core.
+// Outbox returns the [swim.Runtime] to pass to the core's methods, which collects their output.
 func (l *Loop) Outbox() *swim.Outbox[swim.ID] { return l.out }
 
 // Wire returns the packet format. Any goroutine may call it.

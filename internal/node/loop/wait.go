@@ -56,7 +56,7 @@ func (e *Env) Await(ctx context.Context, holds func() bool) error {
 	}
 }
 
-// WakeWaiters ends the calls of Await whose conditions hold. The loop calls it after each turn.
+// WakeWaiters ends the calls of Await whose conditions hold. The loop calls it after each iteration.
 func (e *Env) WakeWaiters() {
 	e.waiters = slices.DeleteFunc(e.waiters, func(w *waiter) bool {
 		if !w.holds() {

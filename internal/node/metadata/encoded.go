@@ -20,13 +20,13 @@ type Encoded string
 // noMetadata has no name, key or tag.
 const noMetadata Encoded = "\x00\x00"
 
-// MaxSize is the most bytes of an encoded name and tags. It equals the public constant MaxMetadata.
+// MaxSize is the maximum size in bytes of an encoded name and tags. It equals the public constant MaxMetadata.
 const MaxSize = 64 << 10
 
 // maxEncodedMetadata is the most bytes of metadata.
 const maxEncodedMetadata = MaxSize + 2 + 255*len(sealed.KeyID{})
 
-// Encode encodes a name, the IDs of keys, and tags.
+// Encode encodes a name, encryption key IDs, and tags.
 func Encode(name string, keys []sealed.KeyID, tags map[string]string) Encoded {
 	var ids []byte
 	for _, id := range keys {
@@ -79,7 +79,7 @@ func (m Encoded) Tags() iter.Seq2[string, string] {
 	}
 }
 
-// Keys returns the IDs of the keys that the member accepts, the primary one first.
+// Keys returns the IDs of the encryption keys that the member accepts, the primary one first.
 func (m Encoded) Keys() (ids []sealed.KeyID) {
 	_, keys, _ := m.split()
 	for id := range slices.Chunk([]byte(keys), len(sealed.KeyID{})) {
@@ -88,7 +88,7 @@ func (m Encoded) Keys() (ids []sealed.KeyID) {
 	return ids
 }
 
-// Weight returns the share of the keys that the member owns, which is 1 unless it has a valid weight tag.
+// Weight returns the member's weight in rendezvous hashing, which is 1 unless it has a valid weight tag.
 func (m Encoded) Weight() int {
 	tag, ok := m.Tag(weightTag)
 	if !ok {
@@ -104,7 +104,7 @@ func (m Encoded) size() int {
 	return len(m) - len(keys)
 }
 
-// isMetadata reports whether Encode can have returned a value.
+// isMetadata reports whether value is a well-formed result of Encode.
 func isMetadata(value string) bool {
 	_, rest, _ := cutString(value)
 	keys, rest, ok := cutString(rest)

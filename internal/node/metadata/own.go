@@ -36,7 +36,7 @@ func (s *Store) checkSize(next Encoded) error {
 	return nil
 }
 
-// setTags publishes our name, keys and tags, unless that changes nothing.
+// setTags publishes our name, encryption key IDs and tags, unless that changes nothing.
 func (s *Store) setTags(name string, keys []sealed.KeyID, tags ownTags) error {
 	if tags.isDrained { // The tags must also fit without the drain, or the drain could never end.
 		resumed := tags.clone()
@@ -73,7 +73,8 @@ func (s *Store) changeTags(f func(*ownTags) error) error {
 	})
 }
 
-// announce changes our offers or drain. It fails after the node has left, because no member would learn of the change.
+// announce changes our service offers or drain status. It fails after the node has left, because no member would learn of the
+// change.
 func (s *Store) announce(f func(*ownTags)) error {
 	return s.changeTags(func(t *ownTags) error {
 		if !s.core.Self().Active() {
@@ -94,12 +95,12 @@ func (s *Store) Publish(name string, keys []sealed.KeyID, tags map[string]string
 	return s.setTags(name, keys, own)
 }
 
-// SetKeys publishes the IDs of new keys.
+// SetKeys publishes the IDs of this node's new encryption keys.
 func (s *Store) SetKeys(keys []sealed.KeyID) error {
 	return s.setOwn(Encode(s.own.Name(), keys, maps.Collect(s.own.Tags())))
 }
 
-// SetTags replaces the application's tags, and keeps the offers and the drain.
+// SetTags replaces the application's tags, and keeps the service offers and the drain status.
 func (s *Store) SetTags(tags map[string]string) error {
 	return s.changeTags(func(t *ownTags) error {
 		if !t.isDrained && t.hasCopyOfDrain(tags) {

@@ -107,8 +107,8 @@ func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte,
 	return s.names.Exchange(time.Now(), item, room)
 }
 
-// handleItems returns the answers to the items of a stream. It takes all metadata in one turn of the loop, and the items
-// of maps beside it, because those may run a merge function. It makes room for an expected number of updates.
+// handleItems returns the answers to the items of a stream. It applies all metadata in one loop iteration, and map items off the
+// loop, because those may run a merge function. expected is the number of updates to preallocate for.
 func (s *Store) handleItems(items []byte, expected, room int) (answers [][]byte, err error) {
 	collect := func(more [][]byte, err error) {
 		s.loop.LogDropped(err)
@@ -150,7 +150,7 @@ func (s *Store) TakeItems(items []byte) error {
 // A member that was away for days answers with a question about deletions.
 var errNoEntries = errors.New("selkie: the member has not answered with its entries")
 
-// Joined gives our metadata to the member that has let us in, which is about to tell others of us.
+// Joined sends our metadata to the member that we joined through, which is about to announce us to the cluster.
 func (s *Store) Joined() {
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
@@ -279,7 +279,7 @@ func (s *Store) TakeUpdated() (ids []swim.ID) {
 	return ids
 }
 
-// Restore takes the metadata of a saved state. The core has its members already.
+// Restore loads the metadata from a saved state. The saved members must already be in the protocol core.
 func (s *Store) Restore(snapshot []byte) {
 	for m := range s.core.Known() {
 		s.names.Expect(ownerOf(m.ID), m.Metadata)
@@ -335,7 +335,7 @@ func (s *Store) ForgetUnknown() {
 	}
 }
 
-// Heard notes the sender of a packet as a member that may have missing metadata.
+// Heard records the sender of a packet as a member to ask for the metadata that this node lacks.
 func (s *Store) Heard(from swim.ID) {
 	if s.names.NumMissing() > 0 && s.loop.IsActive(from) {
 		s.names.Heard(ownerOf(from))

@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// weightTag has the share of keys that a member owns. Members of every version give none to a weight of 0.
+// weightTag names the tag with a member's weight in rendezvous hashing. In every release, a member of weight 0 owns nothing.
 const weightTag = "weight"
 
 // parseWeight reads the value of a weightTag. A value that is not a whole number of 0 or more counts as 1.
@@ -19,7 +19,7 @@ func parseWeight(value string) (weight int, ok bool) {
 	return 1, false
 }
 
-// ownTags keeps our offers and our drain apart from the tags of the program, so that neither undoes the other.
+// ownTags stores service offers and the drain status apart from the application's tags, so that neither overwrites the other.
 type ownTags struct {
 	program map[string]string // The program's tags may include services and a drain that were set by hand.
 	offers  map[string]string // offers is nil until the first offer.
@@ -36,7 +36,7 @@ func (t ownTags) clone() ownTags {
 	return t
 }
 
-// offer replaces the services that have the names of some offers.
+// offer adds the given offers, replacing existing services of the same names.
 func (t *ownTags) offer(offers []servicetag.Offer) {
 	if t.offers == nil && len(offers) > 0 {
 		t.offers = make(map[string]string)
@@ -49,7 +49,7 @@ func (t *ownTags) offer(offers []servicetag.Offer) {
 	maps.Copy(t.offers, servicetag.Tags(offers))
 }
 
-// withdraw removes all instances of some services.
+// withdraw removes all instances of the named services.
 func (t *ownTags) withdraw(names map[string]bool) {
 	isWithdrawn := func(key, _ string) bool {
 		name, isService := servicetag.NameOf(key)
@@ -83,7 +83,7 @@ func (t ownTags) checkKey(key string) error {
 	return nil
 }
 
-// hasCopyOfDrain reports whether some tags were read during the latest drain.
+// hasCopyOfDrain reports whether tags has the drain tag with the latest drain's reason, as a copy of the published tags would.
 func (t ownTags) hasCopyOfDrain(tags map[string]string) bool {
 	reason, ok := tags[servicetag.Drained]
 	return ok && t.wasDrained && reason == t.reason
@@ -123,7 +123,7 @@ func (t *ownTags) set(key, value string) error {
 	return nil
 }
 
-// published returns the tags that the others see.
+// published returns the tags that other members see.
 func (t ownTags) published() map[string]string {
 	all := make(map[string]string, len(t.program)+len(t.offers))
 	maps.Copy(all, t.program)

@@ -10,14 +10,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Budget limits how much replication a node has on its way.
+// A Budget limits how much replication traffic a node has in flight.
 //
-// Each transmission is a [Flight], which takes room in a window until it is answered or overdue. The window grows while it
-// is the limit and answers are prompt, and is halved when those of two members are late, because one only shows that
-// this member is slow. Work that can be put off altogether asks [Budget.IsCalm] instead.
+// Each transmission is a [Flight], which takes room in a window until it is answered or overdue. The window grows while it is the
+// limit and answers are prompt, and is halved when two members answer late, because a single member may just be slow. Work that
+// can be put off altogether asks [Budget.IsCalm] instead.
 type Budget struct {
 	trips *RoundTrips
-	// grace is the least time for the answer to a datagram. It is zero unless datagrams travel over connections.
+	// grace is the minimum time to wait for the answer to a datagram. It is zero unless datagrams travel over connections.
 	grace time.Duration
 
 	mu         sync.Mutex
@@ -52,13 +52,13 @@ func (w *waitingRoom) add(f *Flight) {
 // next returns the flight whose turn it is, or nil if none waits.
 func (w *waitingRoom) next() *Flight { return cmp.Or(w.urgent.first, w.usual.first) }
 
-// NewBudget returns a budget with nothing on its way.
+// NewBudget returns a budget with nothing in flight.
 func NewBudget(trips *RoundTrips) *Budget {
 	return &Budget{trips: trips, window: window{size: initialWindow}, slow: make(map[swim.Addr]time.Time)}
 }
 
-// OverConnections says that datagrams travel over connections, before the first flight. They are then hardly ever lost,
-// and a repeat would only wait behind the first copy.
+// OverConnections tells the budget that datagrams travel over connections, where they are rarely lost and a retransmission would
+// only queue behind the original. Call it before the first flight.
 func (b *Budget) OverConnections() { b.grace = 5 * b.trips.target }
 
 // enqueue returns a new flight. If its channel admitted is nil, the flight may leave at once.
@@ -79,7 +79,7 @@ func (b *Budget) enqueue(t Transmission) *Flight {
 	return f
 }
 
-// Acquire waits until a transmission may leave. The caller has to end the flight. The error is the cause of the context.
+// Acquire blocks until a transmission may be sent. The caller must end the flight. Any error is context.Cause(ctx).
 func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
 	f := b.enqueue(t)
 	if f.admitted == nil {
@@ -94,7 +94,7 @@ func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
 	}
 }
 
-// Window returns how many bytes may be on their way at present. A larger transmission travels alone.
+// Window returns how many bytes may be in flight at present. A larger transmission travels alone.
 func (b *Budget) Window() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -201,7 +201,7 @@ func (b *Budget) admit(f *Flight, now time.Time) {
 	}
 }
 
-// land gives back the room of a flight, unless that has happened before.
+// land releases a flight's share of the window, unless it was already released.
 func (b *Budget) land(f *Flight, now time.Time) {
 	class := f.what.Class
 	f.leaveQueue()
@@ -215,7 +215,7 @@ func (b *Budget) land(f *Flight, now time.Time) {
 	b.idle = now
 }
 
-// expire gives back the room of the flights that are overdue.
+// expire releases the window space of overdue flights.
 func (b *Budget) expire(now time.Time) {
 	if now.Before(b.expiry) {
 		return

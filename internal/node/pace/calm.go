@@ -9,7 +9,7 @@ import "time"
 // settleTime is for how long a node stays busy after it was last late.
 const settleTime = 2 * time.Second
 
-// NoteLateness records how long after its time the node got to some task.
+// NoteLateness records how far behind schedule the node started a task. A long delay marks the node as busy.
 func (b *Budget) NoteLateness(late time.Duration) {
 	if late <= b.trips.target {
 		return
@@ -62,13 +62,13 @@ type Deferral struct {
 	since  time.Time // since is when the task was first put off, or zero if it is not waiting.
 }
 
-// longestDeferral is after how long a task runs although the node is still busy.
+// longestDeferral is the maximum time that a task is deferred while the node is busy.
 const longestDeferral = time.Minute
 
 // NewDeferral returns the deferral of one task.
 func (b *Budget) NewDeferral() Deferral { return Deferral{budget: b} }
 
-// Wait returns after how long to ask again, or zero if the task is to run now.
+// Wait returns the delay until Wait should be called again, or zero if the task should run now.
 func (d *Deferral) Wait() time.Duration {
 	wait := d.budget.UntilCalm()
 	if d.since.IsZero() {

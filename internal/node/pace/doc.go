@@ -1,4 +1,4 @@
-// Package pace keeps a node from answering slowness with more work.
+// Package pace provides congestion control, so that a node does not react to slow answers by sending more.
 //
 // [RoundTrips] estimates how long each member takes to answer, so that a late answer is not taken for a lost one.
 // [Repeats] limits the further copies of messages and requests, whose first copies are not paced. A [Budget] decides how

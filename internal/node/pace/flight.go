@@ -32,10 +32,10 @@ const (
 const (
 	// MinRate is the lowest rate of a link that counts as working, in bytes a second.
 	MinRate = 16 << 10
-	// maxCompany bounds for how many other flights of its size a stream allows before it is overdue.
+	// maxCompany caps the competing traffic that a stream's timeout allows for, as a multiple of the stream's own size.
 	maxCompany = 8
-	// firstPatience bounds how long bulk data takes room while nothing shows that our link is narrow. Its member may
-	// be the slow one, which only a flight to another member can tell.
+	// firstPatience limits how long bulk data occupies the window while there is no sign that our link is slow. The receiver may
+	// be the slow side, which only a flight to another member can show.
 	firstPatience = 2 * time.Second
 	// firstSegments is about how many bytes TCP sends in its first round trip. It doubles them with each further one.
 	firstSegments = 14 << 10
@@ -79,8 +79,8 @@ func (f *Flight) waitingSince() time.Time {
 	return f.budget.window.waitingSince(f.number, f.departed)
 }
 
-// Patience returns how much longer to wait for an answer, after a pause has passed without one. It is zero unless the
-// answers to earlier flights are still arriving, which shows that this one is in a queue, or it is in a connection.
+// Patience returns how much longer to wait for an answer, after a pause has passed without one. It is zero unless the answers to
+// earlier flights are still arriving, which shows that this one is in a queue, or unless datagrams travel over connections.
 func (f *Flight) Patience(pause time.Duration) time.Duration {
 	if f == nil {
 		return 0

@@ -28,9 +28,9 @@ type account struct {
 
 const (
 	maxDebt = 16
-	// A prompt and a late answer pay for so many repeats.
+	// These are the numbers of retries that a prompt answer and a late answer earn back.
 	promptWorth, lateWorth = 2, 0.5
-	// trickle is the least time between two repeats beyond the limit.
+	// trickle is the minimum interval between retries once the budget is exhausted.
 	trickle = time.Second / 5
 )
 
@@ -53,7 +53,7 @@ func (r *Repeats) Allow(to swim.ID) bool {
 	return true
 }
 
-// Answered notes the answer of a member, which came some time after the latest datagram of its message.
+// Answered credits a member's answer to its retry budget. took is the time since the message's latest datagram was sent.
 func (r *Repeats) Answered(from swim.ID, took time.Duration, byStream bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

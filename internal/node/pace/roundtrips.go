@@ -33,7 +33,7 @@ type RoundTrips struct {
 // An estimate summarises the samples of one member. The zero value has none.
 type estimate struct {
 	mean, deviation micros
-	// backoff is the least time to wait for the next answer, after one that came only when its question was repeated.
+	// backoff is the minimum timeout for the next answer. It is set when an answer arrives only after a retransmission.
 	backoff micros
 	minimum
 	asked time.Duration // asked is when the latest sample's question was sent, counted from RoundTrips.started.
@@ -72,7 +72,7 @@ const (
 	epochLength = 10 * time.Second
 	// minTarget is a delay that the scheduler alone may cause.
 	minTarget = 20 * time.Millisecond
-	// maxBackoff is by what factor one late answer may raise the time until a repeat.
+	// maxBackoff is the largest factor by which one late answer may raise the retry timeout.
 	maxBackoff = 4
 	// fewEstimates is the number of estimates up to which none is compacted.
 	fewEstimates = 14
@@ -122,7 +122,7 @@ func (r *RoundTrips) of(at swim.Addr) estimate {
 
 func (r *RoundTrips) hash(at swim.Addr) uint32 { return uint32(maphash.Comparable(r.seed, at)) }
 
-// compact reduces the estimates from before a time to their shortest round trip, unless RetryAfter depends on the rest.
+// compact keeps only the minimum round trip of estimates older than before, unless RetryAfter needs their other fields.
 func (r *RoundTrips) compact(before time.Duration) {
 	count := len(r.members)
 	for at, e := range r.members {
@@ -214,7 +214,7 @@ func (r *RoundTrips) StreamTime(member swim.ID) time.Duration {
 	return handshakeTrips * r.RetryAfter(member)
 }
 
-// base returns the round trip to a member when nothing waits on the way. Without a sample it errs on the long side.
+// base returns the round trip to a member without queueing delay. Without a sample it errs on the long side.
 func (r *RoundTrips) base(member swim.ID) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

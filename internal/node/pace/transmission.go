@@ -30,7 +30,7 @@ type Transmission struct {
 	IsUrgent bool
 }
 
-// load is what some flights take of the budget.
+// load is the share of the budget that a set of flights occupies.
 type load struct{ bytes, streams int }
 
 func (l load) plus(o load) load  { return load{l.bytes + o.bytes, l.streams + o.streams} }

@@ -2,8 +2,8 @@ package pace
 
 import "time"
 
-// A window is how many bytes may be on their way to all members. It follows the delay of answers, not their
-// loss: a queue in front of a narrow link delays the node's probes long before it overflows.
+// A window is how many bytes may be in flight to all members. It follows the delay of answers, not their loss: a queue in front
+// of a narrow link delays the node's probes long before it overflows.
 type window struct {
 	size int
 	// Until cautiousUntil the window grows slowly, because a recent cut has shown that it is near the link's capacity.
@@ -23,22 +23,22 @@ const (
 	initialWindow = narrowRate / 8 * 3
 	minWindow     = narrowRate / 8
 	maxWindow     = 16 << 20
-	// streamWindow is the least window for streams until there is a cut. Unlike a burst of datagrams, they start slowly.
+	// streamWindow is the minimum window for streams until congestion is seen. Unlike datagram bursts, streams start slowly.
 	streamWindow = 64 << 10
-	// maxGrowth is the most bytes by which a confirmed byte opens the window.
+	// maxGrowth is the maximum window growth, in bytes per acknowledged byte.
 	maxGrowth = 16
-	// memory is for how long a cut, or a large window that is not used, still says something about the link.
+	// memory is how long a window reduction, or a large but unused window, remains valid as an estimate of the link.
 	memory = 10 * time.Second
 )
 
-// leastWindow returns the window that keeps a narrow link busy on a path with some round trip.
+// leastWindow returns the window that saturates a link of narrowRate at the given round-trip time.
 func leastWindow(roundTrip time.Duration) int {
 	return int(min(max(roundTrip*narrowRate/time.Second, minWindow), initialWindow))
 }
 
 func (w *window) isCautious(now time.Time) bool { return now.Before(w.cautiousUntil) }
 
-// A growth is by how many bytes a confirmed byte opens a window.
+// A growth is the increase of the window, in bytes per acknowledged byte.
 type growth struct{ usual, cautious float64 }
 
 // growthAfter returns the growth for an answer that took some delay beyond the base round trip. If there is hardly any,
@@ -66,7 +66,7 @@ func (w *window) grow(bytes int, g growth, now time.Time) {
 	w.size = min(w.size+int(factor*float64(bytes)), maxWindow)
 }
 
-// cut halves the window, or the part of it that was in use when the link fell behind. last is the latest flight.
+// cut halves the window, or the part of it that was in use when the link fell behind. last is the latest flight's number.
 func (w *window) cut(used, least int, last uint64, now time.Time) {
 	w.size = max(min(w.size, max(used, initialWindow))/2, least)
 	w.cautiousUntil = now.Add(memory)

@@ -52,9 +52,9 @@ type Config struct {
 	Bound    netip.AddrPort // Bound is the address on which the transport listens.
 	Refuser  link.Refuser   // Refuser sends from another port. It is nil if the transport cannot.
 	OnlyTCP  bool           // Datagrams travel over TCP connections.
-	// WasOurs reports whether this process has had a generation. It is called on the loop.
+	// WasOurs reports whether this process has used the given generation. It is called on the loop.
 	WasOurs func(generation uint64) bool
-	// HoldsStreams reports whether a stream of ours and a stream of another member are open. It is called on the loop.
+	// HoldsStreams reports whether both an outgoing and an incoming idle stream are open. It is called on the loop.
 	HoldsStreams func() bool
 }
 
@@ -62,7 +62,7 @@ type Config struct {
 func NewChecker(cfg Config) *Checker {
 	env, core := cfg.Loop.Env, cfg.Loop.Core()
 	protocol := core.Config()
-	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
+	// A member that lists us as down sends us one packet per AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
 	p := &Checker{
 		cfg: cfg, env: env, core: core,
@@ -86,7 +86,7 @@ func NewChecker(cfg Config) *Checker {
 // NoteReached notes that a datagram or a stream of another member has arrived at our address.
 func (p *Checker) NoteReached() { p.isReached = true }
 
-// NoteDatagram notes a datagram of another member. The packet is zero if it had a message.
+// NoteDatagram records a datagram from another member. packet is zero if the datagram carried a [link.Message].
 func (p *Checker) NoteDatagram(packet link.Packet) {
 	p.NoteReached()
 	p.evidence.note(packet)
@@ -103,20 +103,20 @@ func (p *Checker) HandleStream(m link.Message, source netip.Addr) (link.Message,
 	return p.trials.handleStream(m, source)
 }
 
-// Survey tests a stream and a full datagram to a member.
+// Survey tests whether a stream and a maximum-size datagram reach a member.
 func (p *Checker) Survey(to swim.ID) inspect.Paths { return p.trials.survey(to) }
 
 // Suspect asks for a check, because something hints at a broken path.
 func (p *Checker) Suspect() { p.SuspectWith(swim.ID{}) }
 
-// SuspectWith asks for a check that begins with a member.
+// SuspectWith schedules a connectivity check that tests the given member first.
 func (p *Checker) SuspectWith(id swim.ID) {
 	p.hasSymptom = true
 	p.monitor.Suspect(p.env.Clock(), id)
 }
 
-// StreamFailed asks for a check that begins with a member. If the stream seems blocked, the check does not wait
-// until the node is calm, because a node whose data fills its link may never be.
+// StreamFailed asks for a connectivity check that tests the given member first. If the stream seems blocked, the check does not
+// wait until the node is calm, because a node whose data fills its link may never be.
 func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
 	p.SuspectWith(to)
 	if isBlocked {
@@ -160,8 +160,8 @@ func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
 	}
 }
 
-// OwnAddressIsSeed asks who is at our advertised address, unless that is ours for sure. A copied setting may have
-// given us the address of the seed.
+// OwnAddressIsSeed checks which node answers at our advertised address, unless the address is certainly ours. A configuration
+// copied from the seed may make us advertise the seed's address.
 func (p *Checker) OwnAddressIsSeed() {
 	self := p.self.ID
 	at := self.Addr().AddrPort()
@@ -181,7 +181,7 @@ func (p *Checker) OwnAddressIsSeed() {
 	})
 }
 
-// Heard notes a packet of the protocol.
+// Heard records that a protocol packet arrived from a member.
 func (p *Checker) Heard(from swim.ID) {
 	p.monitor.Heard(p.env.Clock(), from)
 	if !slices.Contains(p.senders, from) && p.core.Reached(from) {
@@ -192,7 +192,7 @@ func (p *Checker) Heard(from swim.ID) {
 	}
 }
 
-// IsKnown reports whether it is known if others can reach this node.
+// IsKnown reports whether the node has determined if other members can reach it.
 func (p *Checker) IsKnown() bool { return p.trials == nil || p.isReached || p.monitor.HasDecided() }
 
 // IsSilent reports whether a member does not answer at its address.
@@ -250,7 +250,7 @@ func (p *Checker) Run() {
 	p.env.Go(func() { p.runRound(r, witnesses) })
 }
 
-// A round has what was known when some trials began.
+// A round holds the node's state at the start of a set of path tests.
 type round struct {
 	self     swim.ID
 	isForced bool // The round has waited in vain for the node to be calm, so its results count in any case.
@@ -305,8 +305,8 @@ func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 	return (isBusy && has(reach.Silent)) || ((isBusy || isFull) && has(reach.Unanswered))
 }
 
-// candidates returns a few active members at random, and then those that may answer if none is active. All
-// have answered us or were named by the owner, because others may make addresses up.
+// candidates returns a few random active members, followed by fallbacks in case none is active. Each has answered us or is a
+// configured seed, because addresses learned from other members may be forged.
 func (p *Checker) candidates() []reach.Witness {
 	var sample []reach.Witness
 	count := 0
@@ -332,8 +332,8 @@ func (p *Checker) candidates() []reach.Witness {
 	return append(sample, others...)
 }
 
-// awaitsSecondWitness reports whether one member has answered us, and another is still to be introduced. A fault that
-// shows with the first alone may be its own.
+// awaitsSecondWitness reports whether one member has answered us, and another is still to be introduced. A failure seen with only
+// one member may be that member's fault.
 func (p *Checker) awaitsSecondWitness() bool {
 	reached, awaited := 0, false
 	for m := range p.core.Known() {
@@ -370,7 +370,7 @@ func (p *Checker) finish(results []reach.Trial) {
 	p.cfg.Problems.Set(now, problem.Streams, r.Streams)
 }
 
-// blameFiles replaces the description of a problem with connections if the process cannot open any file.
+// blameFiles replaces the description of a connection problem if the process has run out of file descriptors.
 func blameFiles(description string) string {
 	if description != "" && openfiles.AreExhausted() {
 		return "connections fail, because " + openfiles.Advice

@@ -27,7 +27,7 @@ type contactRecords interface {
 }
 
 const (
-	// minMembers is the size of a cluster from which evidence can replace a check.
+	// minMembers is the smallest cluster in which ordinary traffic can replace a check.
 	minMembers = 64
 	// minStrangers is how many introductions are needed. A firewall that tracks connections lets in the occasional one
 	// that crosses a packet of ours.

@@ -131,7 +131,7 @@ func (t *tester) awaitDial(witness swim.ID, dialled <-chan struct{}) {
 	}
 }
 
-// survey tries a stream and a full datagram to a member. A stream that fails leads to a check.
+// survey tests a stream and a maximum-size datagram to a member. A failed stream schedules a connectivity check.
 func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 	r := t.requests
 	var self swim.ID
@@ -256,7 +256,7 @@ func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at neti
 	return contact{outcome: reach.Silent}
 }
 
-// askBack asks the member that has answered to try us, by the same way, unless it has done so.
+// askBack asks a member that has answered to test the paths back to us, unless it already has. It asks over the path of c.
 func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	if c.outcome != reach.Works || trial.IsOld || trial.Outcomes[reach.DatagramsIn] != reach.Untried {
 		return

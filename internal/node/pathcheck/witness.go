@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has the side of the witness: it tries another member at the request of that member.
+// This file implements the witness, which tests the paths to another member at that member's request.
 
 const (
 	// maxServing is how many members are tried at the same time.
@@ -93,8 +93,8 @@ func (t *tester) admit(m link.Message) (try func(source netip.Addr) ([]byte, rea
 	}, nil
 }
 
-// sendToken sends datagrams to a member. They come from other ports if possible, because a firewall that
-// tracks connections lets ours in as answers. The loop calls it.
+// sendToken sends datagrams to a member. They come from other ports if possible, because a firewall that tracks connections would
+// admit datagrams from our usual port as replies. The loop calls it.
 func (t *tester) sendToken(to swim.ID, token uint64) {
 	r, body := t.requests, binary.BigEndian.AppendUint64(nil, token)
 	for range copies {

@@ -86,7 +86,7 @@ func (r *Client) Streams() *link.Streams { return r.streams }
 // RoundTrips returns the node's estimates of how long members take to answer.
 func (r *Client) RoundTrips() *pace.RoundTrips { return r.trips }
 
-// Repeats returns the node's limit on further copies of messages.
+// Repeats returns the node's retry budget for messages.
 func (r *Client) Repeats() *pace.Repeats { return r.repeats }
 
 // OnlyTCP reports whether datagrams travel over connections.
@@ -101,14 +101,14 @@ func (r *Client) Expect(from swim.ID, replies chan<- Reply) uint64 {
 	return r.pending.add(from, replies)
 }
 
-// Forget ends the request with a number.
+// Forget stops waiting for replies to the request with the given number.
 func (r *Client) Forget(number uint64) { r.pending.remove(number) }
 
 // HandleReply passes a message to the request that it answers, if that is still open.
 func (r *Client) HandleReply(m link.Message) { r.pending.answered(m) }
 
-// AppendIntroduction appends a gossip without updates. Its header has our record, and no member
-// answers it. The loop calls it.
+// AppendIntroduction appends a gossip packet without updates. Its header has our record, and no member answers it. The loop calls
+// it.
 func (r *Client) AppendIntroduction(b []byte, to swim.ID) ([]byte, error) {
 	self := r.core.Self()
 	return r.wire.Codec().Append(b, MaxRequestHead, &swim.Packet[swim.ID]{Header: swim.Header[swim.ID]{
@@ -194,10 +194,10 @@ func (r *Client) IntroductionDatagram(to swim.ID) ([]byte, error) {
 	return r.datagrams.Wrap(to, link.ChannelProtocol, packet), nil
 }
 
-// MaxBody is the most bytes that the body of a message in a datagram has.
+// MaxBody returns the maximum size in bytes of a message body that fits into a datagram.
 func (r *Client) MaxBody() int { return r.core.Config().MaxPacket - link.MaxHeader }
 
-// MaxRequestHead is the most bytes that a request has before the rest.
+// MaxRequestHead is the maximum size in bytes of a request's header: its number and the sender's introduction.
 const MaxRequestHead = 8 + 1 + 128
 
 // AppendRequest appends the body of a request. The loop calls it.
@@ -258,10 +258,10 @@ func (r *Client) AnswerWho(m link.Message) error {
 	return nil
 }
 
-// A Schedule yields how long to wait for a reply after each datagram of a request. The request ends with it.
+// A Schedule yields how long to wait for a reply after each datagram of a request. The request fails when the schedule ends.
 type Schedule = iter.Seq[time.Duration]
 
-// Evenly returns a schedule of some tries that take a total time.
+// Evenly returns a schedule that divides total equally among the given number of tries.
 func Evenly(tries int, total time.Duration) Schedule {
 	return slices.Values(slices.Repeat([]time.Duration{total / time.Duration(tries)}, tries))
 }
@@ -302,7 +302,7 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 	return Reply{}, fmt.Errorf("%w from %v", ErrNoReply, to.Addr())
 }
 
-// HasSecondWay reports whether a stream may arrive where a datagram does not. Over connections it only adds a handshake.
+// HasSecondWay reports whether streams are a useful fallback for datagrams. On a TCP-only transport they only add a handshake.
 func (r *Client) HasSecondWay() bool { return r.streams != nil && !r.onlyTCP }
 
 // MayAsk returns an error if a member cannot answer requests. The loop calls it.

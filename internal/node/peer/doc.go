@@ -1,4 +1,4 @@
-// Package peer sends a message to another member and matches its reply, beside the protocol. It also finds out which
+// Package peer sends a message to another member and matches its reply, outside the SWIM protocol. It also finds out which
 // features another member has, so that releases can be mixed.
 //
 // The methods that send or read the core run on the loop. The methods that take a context wait, and run on any other

@@ -30,7 +30,7 @@ func (n *network) Peers() iter.Seq[swim.Addr] {
 	}
 }
 
-// quietStart is for how long after the start of a node its log leaves out silent members.
+// quietStart is how long after startup unresponsive members are logged only at debug level.
 const quietStart = 10 * time.Second
 
 func (n *network) Log(at swim.Addr, isSilent bool) {

@@ -24,7 +24,7 @@ type Config struct {
 	Changed func()
 }
 
-// A Pinger passes the hints and answers of a node to its table.
+// A Pinger feeds a [Table] with the node's signs of unreachable members and with the replies to its pings.
 type Pinger struct {
 	cfg   Config
 	table *Table
@@ -38,7 +38,7 @@ func New(cfg Config) *Pinger {
 	return &Pinger{cfg: cfg, table: table}
 }
 
-// hint has a member pinged, unless nobody could use the result (rule P9).
+// hint schedules a ping to a member, unless nobody could use the result (rule P9).
 func (p *Pinger) hint(id swim.ID) {
 	if p.cfg.Loop.Wire().Foreign() || id.Addr() == p.cfg.Loop.Core().Self().ID.Addr() {
 		return
@@ -48,10 +48,10 @@ func (p *Pinger) hint(id swim.ID) {
 	}
 }
 
-// NoteLateProbe takes a probe of this node that was not answered in time (rule P1).
+// NoteLateProbe handles an outgoing probe that was not answered in time (rule P1).
 func (p *Pinger) NoteLateProbe(target swim.ID) { p.hint(target) }
 
-// NoteChange takes a notification of the core (rule P1).
+// NoteChange handles a membership notification from the protocol core (rule P1).
 func (p *Pinger) NoteChange(note swim.Notification[swim.ID]) {
 	id := note.Member.ID
 	switch note.Kind {
@@ -92,7 +92,7 @@ func (p *Pinger) NotePacket(packet link.Packet) {
 	}
 }
 
-// NotePing takes what follows the head of a member's ping. That may name a member which the sender cannot reach (rule P1).
+// NotePing handles the bytes after the header of an incoming ping, which may name a member the sender cannot reach (rule P1).
 func (p *Pinger) NotePing(rest []byte) {
 	_, size := binary.Uvarint(rest) // The features come first.
 	silent, _, ok := link.ReadID(rest[max(size, 0):])
@@ -101,7 +101,7 @@ func (p *Pinger) NotePing(rest []byte) {
 	}
 }
 
-// HandlePong takes the answer to any ping of the node. The pings of the table have their time as their number.
+// HandlePong handles the reply to any ping that the node sent. The table's pings use their send time as the request number.
 func (p *Pinger) HandlePong(m link.Message) {
 	if len(m.Body) < 8 {
 		return

@@ -13,8 +13,8 @@ import (
 const (
 	// fanout is how many further members are pinged for each silent one (rule P4).
 	fanout = 4
-	// memory is how long a member that is down still counts as silent, and how long the node still counts as cut off after
-	// most members are back (rule P8). Verdicts and returns come one after another.
+	// memory is how long a member that is down still counts as silent, and how long the node still counts as cut off after most
+	// members are back (rule P8). Members are declared down, and return, one at a time.
 	memory = time.Minute
 )
 
@@ -52,7 +52,7 @@ func (t *Table) review(now swim.Instant) {
 	t.callWitnesses(now)
 }
 
-// follow gives a target the status of its member, and reports whether it stays in the table.
+// follow updates a target from the member list, and reports whether the target stays in the table.
 func (t *Table) follow(c *target, now swim.Instant) bool {
 	status := t.directory.Status(c.addr)
 	t.setSuspect(c, status == Suspect)
@@ -86,7 +86,7 @@ func (t *Table) setSuspect(c *target, isSuspect bool) {
 	c.isSuspect = isSuspect
 }
 
-// judgeCutOff applies rule P8, given the number of targets that are down.
+// judgeCutOff marks the node as cut off if at least half of the members are silent (rule P8). down counts the down targets.
 func (t *Table) judgeCutOff(down int, now swim.Instant) {
 	wasCutOff := !t.cutOff.since.IsZero()
 	members := 1 + t.network.NumPeers() + down
@@ -103,7 +103,7 @@ func (t *Table) judgeCutOff(down int, now swim.Instant) {
 	}
 }
 
-// callWitnesses has an endpoint of each service pinged that has a silent member and no later answer (rule P3).
+// callWitnesses schedules a ping to one endpoint of each service that has had no answer since a member fell silent (rule P3).
 func (t *Table) callWitnesses(now swim.Instant) {
 	var services []string
 	latest := make(map[string]swim.Instant)
@@ -187,7 +187,7 @@ func (t *Table) takeFromSample(now swim.Instant) (swim.Addr, bool) {
 	return swim.Addr{}, false
 }
 
-// countAnswers returns how many members have answered since some time, and are not being pinged again.
+// countAnswers returns how many members have answered since the given time, and are not being pinged again.
 func (t *Table) countAnswers(since swim.Instant) int {
 	count := 0
 	for _, c := range t.targets {

@@ -16,8 +16,8 @@ type Status uint8
 
 // The statuses.
 const (
-	// Absent means that nobody is worth a ping there. The member has left, moved or been forgotten, or its process is
-	// proven gone.
+	// Absent means that the address is not worth pinging. The member has left, moved or been forgotten, or its process is proven
+	// gone.
 	Absent Status = iota
 	// Alive and Suspect are the states of an active member.
 	Alive
@@ -65,13 +65,13 @@ type Ping struct {
 func (p Ping) UsesStream() bool { return p.Try%streamInterval == streamTry }
 
 const (
-	// A member is silent after so many pings in a row without an answer (rule P2).
+	// A member is silent after this many pings in a row without an answer (rule P2).
 	silentMisses, firstSilentMisses = 5, 8
 	// The third unanswered ping in a row also goes over a stream, and so does every eighth from then on.
 	streamTry, streamInterval = 3, 8
 	// returnAnswers is how many answers in a row end the silence of a member (rule P6).
 	returnAnswers = 3
-	// rejoinPeriods is how long the others may take to rejoin after the first member that was down (rule P7).
+	// rejoinPeriods is how many periods the remaining down members get to rejoin after the first one returns (rule P7).
 	rejoinPeriods = 5
 	// silentRate is how many pings in a period go to silent members, at most (rule P6).
 	silentRate = 8
@@ -96,16 +96,16 @@ type target struct {
 	phase phase
 	// due is when the next ping may be sent, and sent is when the latest one was.
 	due, sent swim.Instant
-	// wanted is the time from which a ping must have been sent for its answer to make the target idle.
+	// The target becomes idle only by answering a ping that was sent at or after wanted.
 	wanted swim.Instant
-	// trusted is the time from which a ping must have been sent for its answer to count as evidence (rule P7).
+	// An answer counts as evidence only if its ping was sent at or after trusted (rule P7).
 	trusted swim.Instant
 	// down is when the member was found to be down, or zero while it is active.
 	down      swim.Instant
 	isSuspect bool
 	// wasDown says that the member is active again, but still silent.
 	wasDown bool
-	// misses counts the pings since the latest answer, and answers the answers in a row of a silent member.
+	// misses counts the pings since the latest answer. answers counts a silent member's consecutive answers.
 	misses, answers int
 }
 
@@ -140,7 +140,7 @@ func NewTable(directory Directory, network Network, period time.Duration, change
 	return &Table{directory: directory, network: network, period: period, changed: changed, due: loop.Never, evidence: catalog.NoEvidence}
 }
 
-// Hint has a member pinged, because there is a sign of trouble on the way to it (rule P1).
+// Hint schedules a ping to a member, because there is a sign that it may be unreachable (rule P1).
 func (t *Table) Hint(at swim.Addr, now swim.Instant) {
 	c := t.add(at)
 	switch c.phase {
@@ -191,7 +191,7 @@ func (t *Table) add(at swim.Addr) *target {
 	return c
 }
 
-// want asks for an answer to a ping that is sent from now on. The target must not be silent.
+// want requires the target to answer a new ping, sent at or after now. The target must not be silent.
 func (t *Table) want(c *target, now swim.Instant) {
 	c.wanted = now
 	if c.phase == idle {
@@ -221,7 +221,7 @@ func (t *Table) Run(now swim.Instant) {
 	isIdle := true
 	for _, c := range t.targets {
 		isIdle = isIdle && c.phase == idle && !c.isSuspect
-		// A waiting target that is due has no room. It gets some when an open one answers or expires.
+		// A waiting target that is already due lacks a free slot. It gets one when an open target answers or times out.
 		if c.phase != idle && c.down == 0 && c.due > now {
 			t.due = min(t.due, c.due)
 		}
@@ -336,8 +336,8 @@ func (t *Table) drawSilent() (drawn swim.Addr) {
 	return drawn
 }
 
-// Answered takes the answer to a ping that was sent at some time. It reports whether the table has sent such a ping.
-// Other packets of a member prove nothing, because they may travel in only one direction.
+// Answered records the answer to the ping with the given send time. It reports whether the table has sent such a ping. Other
+// packets of a member prove nothing, because they may travel in only one direction.
 func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bool {
 	c := t.byAddr[at]
 	if c == nil || c.down != 0 || sent <= 0 || sent > c.sent {
@@ -366,8 +366,8 @@ func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bo
 	return true
 }
 
-// noteReturn handles a member that answers again (rule P7). Members that were lost together return together, so for a
-// while the first is no witness against the others, which are pinged again meanwhile.
+// noteReturn handles a member that answers again (rule P7). Members that were lost together return together, so for a while the
+// first one's answers are not evidence that the others have failed. They are pinged again meanwhile.
 func (t *Table) noteReturn(c *target, now swim.Instant) {
 	c.trusted = now.Add(t.period)
 	if c.wasDown {

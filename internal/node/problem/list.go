@@ -54,7 +54,7 @@ func (p *List) Begin(now time.Time, kind Kind, text string) {
 	p.report(now, kind, text, time.Time{})
 }
 
-// Set begins a problem, or ends it if the text is empty.
+// Set raises a problem of the given kind, or clears it if text is empty.
 func (p *List) Set(now time.Time, kind Kind, text string) {
 	p.SetCauses(now, kind, concern.OfProblem(string(kind)).With(text))
 }
@@ -104,7 +104,7 @@ func (p *List) logNew(now time.Time, r *reported) {
 	}
 }
 
-// LogDelayed logs texts that had to wait. It is called now and then.
+// LogDelayed logs the problem descriptions that the rate limit has held back. It is called periodically.
 func (p *List) LogDelayed(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -25,8 +25,8 @@ type Tracker struct {
 	machine  *joining.Machine
 	restarts restartWaiter
 
-	// isReachable says that the node has passed the check of its advertised address, or had nobody to try it.
-	// It stays true until the node joins another cluster.
+	// isReachable says that the node has passed the check of its advertised address, or had no peer to test it. It stays true
+	// until the node joins another cluster.
 	isReachable bool
 	// As of the last call of advance, isDecided says that the node has joined or started a cluster, and
 	// hasWaited that firstWaitEnds has passed.
@@ -46,7 +46,7 @@ type Config struct {
 	Metadata  *metadata.Store
 	IsStrict  bool // The node starts a cluster only if its seeds prove that none exists.
 
-	// Unusable returns why the transport cannot be used, or nothing.
+	// Unusable returns why the transport cannot be used, or "" if it works.
 	Unusable func() string
 	// IsReturning reports whether the node is finding out which of the members that it remembers still exist.
 	IsReturning func() bool
@@ -80,13 +80,13 @@ func NewTracker(cfg Config) *Tracker {
 	return r
 }
 
-// AwaitRestarts gives the members of a state that was saved after a leave time to start again.
+// AwaitRestarts gives the saved members time to start again. It applies to a state that was saved after this node left.
 func (r *Tracker) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.cfg.IsStrict) }
 
 // NoteArrival notes that a member has come up or has restarted.
 func (r *Tracker) NoteArrival() { r.restarts.hasArrival = true }
 
-// Heard notes a packet of a member.
+// Heard records that a packet arrived from a member.
 func (r *Tracker) Heard(from swim.ID) {
 	r.machine.Heard(from)
 	delete(r.restarts.absent, from)
@@ -209,7 +209,7 @@ func (r *Tracker) advance() {
 // firstWaitEnds is the time on the node's clock until which the members of a saved state may answer.
 const firstWaitEnds = loop.ClockStart + swim.Instant(seedset.Timeout)
 
-// Run draws the conclusions from what the other parts know. The loop calls it in each turn.
+// Run advances the join state machine and the wait for restarting members. The loop calls it in each iteration.
 func (r *Tracker) Run() {
 	r.advance()
 	r.restarts.run(r.isDecided)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A Candidate is the score of a member for a key. The chance of the highest one is proportional to the weight.
+// A Candidate is a member's score for a lookup key. A member's chance of the highest score is proportional to its weight.
 type Candidate struct {
 	score float64
 	seat  seat
@@ -45,7 +45,7 @@ func needed(best []Candidate, keep int) float64 {
 	return best[keep-1].score
 }
 
-// FewOwners is for how many owners a search needs no memory but the stack.
+// FewOwners is the largest number of owners that a search can find without a heap allocation.
 const FewOwners = 8
 
 // Position returns the member's page times the page size, plus its index in the page.
@@ -56,7 +56,7 @@ func (c Candidate) Position() int { return int(c.seat) }
 func (x *Table) Search(best []Candidate, key string, count int) []Candidate {
 	hash := beginMix(HashKey(key))
 	best = x.zoneless.best(best, hash, count, 0)
-	// Each other zone, and each member without one, comes before the second of a zone.
+	// A zone's second-best member ranks behind the best of every other zone, and behind every member without a zone.
 	depth := max(1, count-len(best)-max(0, len(x.zones)-1))
 	ofZone := make([]Candidate, 0, FewOwners)
 	for _, z := range x.zones {
@@ -69,7 +69,7 @@ func (x *Table) Search(best []Candidate, key string, count int) []Candidate {
 	return best
 }
 
-// rankClaims ranks the sorted claims of one zone.
+// rankClaims assigns ranks to the sorted candidates of one zone.
 //
 // Two IPv6 addresses can have the same number, and so equal scores. All versions must order them alike:
 // as a stable sort does that is repeated after each member, in the order of addresses. That puts a claim
@@ -86,7 +86,7 @@ func rankClaims(claims []Candidate) {
 	}
 }
 
-// best adds the best claims of a zone to an empty list, without ranks. It may leave out scores below least.
+// best adds the best candidates of a zone to an empty list, without ranks. It may leave out scores below least.
 func (z zone) best(claims []Candidate, key uint64, keep int, least float64) []Candidate {
 	draws := make([]draw, 0, FewOwners)
 	for i := range z {
@@ -137,7 +137,7 @@ func highestDraws(draws []draw, hashes []uint64, key uint64, keep int) []draw {
 	}
 }
 
-// fewHashes is up to how many members highestDraw is faster than skipping.
+// fewHashes is the largest number of members for which highestDraw is faster than a search with skipLower.
 const fewHashes = 128
 
 // highestDraw has no branch that the processor can mispredict.
@@ -165,7 +165,7 @@ func skipLower(hashes []uint64, key, least uint64) int {
 	return len(hashes) - len(rest)
 }
 
-// HashKey is FNV-1a. All members have to compute the same.
+// HashKey returns the 64-bit FNV-1a hash of key. All members must use the same hash function.
 func HashKey(key string) uint64 {
 	hash := uint64(14695981039346656037)
 	for i := range len(key) {

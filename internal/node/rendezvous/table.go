@@ -12,8 +12,8 @@ type Table struct {
 // The zero value is empty.
 type Page struct{ classes []class }
 
-// Add adds the member at an index of the page, after those with lower indexes. Its keys follow its number, and its
-// share of them is proportional to its weight, which must be positive. An empty zone is one of its own.
+// Add adds a member at the given index of the page. Indexes must ascend. number determines which lookup keys the member owns, and
+// its share is proportional to weight, which must be positive. A member with an empty zone counts as its own zone.
 func (p *Page) Add(index int, number uint64, zone string, weight int) {
 	key := classKey{zone: zone, weight: float64(weight)}
 	at := slices.IndexFunc(p.classes, func(c class) bool { return c.classKey == key })
@@ -26,7 +26,7 @@ func (p *Page) Add(index int, number uint64, zone string, weight int) {
 	c.seats = append(c.seats, seat(index))
 }
 
-// Only returns a page with the members at some indexes.
+// Only returns a page with just the members whose index satisfies includes.
 func (p *Page) Only(includes func(index int) bool) (some Page) {
 	for _, c := range p.classes {
 		kept := class{classKey: c.classKey}
@@ -58,10 +58,10 @@ type classKey struct {
 	weight float64
 }
 
-// A seat is the place of a member: the number of its page times the page size, plus its index there.
+// A seat is a member's position in the list: page*pageSize + index within the page.
 type seat int32
 
-// NewTable returns the table of some pages, in which each index is below pageSize.
+// NewTable builds a table from pages. Every index within a page must be below pageSize.
 func NewTable(pages []Page, pageSize int) Table {
 	var x Table
 	places := make(map[string]int)

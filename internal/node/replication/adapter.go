@@ -65,7 +65,7 @@ type AdapterConfig struct {
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
 	Handle func(from swim.ID, question []byte) ([]byte, error)
-	// Take applies a relayed parcel, and reports whether to confirm it. Any goroutine but the loop calls it.
+	// Take applies relayed writes or broadcasts, and reports whether to confirm it. Any goroutine but the loop calls it.
 	Take  func(self swim.ID, parcel []byte) bool
 	Shape tree.Shape
 	// ZoneOf returns the zone of a member, which may be this one. It does not wait.
@@ -74,7 +74,7 @@ type AdapterConfig struct {
 
 // NewAdapter returns an adapter for the maps and the broadcasts of a node.
 func NewAdapter(cfg AdapterConfig) *Adapter {
-	// The size of pieces never changes, so it allows for a key that the node may get later.
+	// The size of RPC fragments is fixed, so it reserves space for encryption in case the node gets a key later.
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
 	c := &Adapter{cfg: cfg, loop: cfg.Loop, client: cfg.Client, period: protocol.Period}
@@ -95,7 +95,7 @@ func (c *Adapter) Expire() {
 	c.spreader.Expire()
 }
 
-// MembersChanged drops the roster. The loop may call it.
+// MembersChanged invalidates the cached snapshot of the members. The loop may call it.
 func (c *Adapter) MembersChanged() { c.roster.Store(nil) }
 
 // NoteNewcomer records that a member has just become active. The loop calls it.
@@ -233,7 +233,7 @@ func (c *Adapter) relay(target swim.ID) (swim.ID, bool) {
 	return others[rand.IntN(len(others))], true
 }
 
-// HandleDatagram handles a piece of a call. The loop calls it.
+// HandleDatagram handles one fragment of an RPC. The loop calls it.
 func (c *Adapter) HandleDatagram(m link.Message) error {
 	if !c.client.IsBetweenMembers(m) || !c.loop.Core().Self().Active() {
 		return peer.ErrNotMember

@@ -18,7 +18,7 @@ func (c *Adapter) newRelay() *tree.Relay {
 	})
 }
 
-// newView returns the trees of a roster. If the tags of a member are still on their way, the roster is soon replaced.
+// newView builds the relay trees for a member snapshot. If a member's tags are still missing, the snapshot expires early.
 func (c *Adapter) newView(r *roster) *tree.View {
 	isComplete := true
 	view := tree.NewView(r.self, r.others, func(m swim.Member[swim.ID]) (string, bool) {

@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 )
 
-// This file lets an outbox go on beside a member that does not answer (rule W10). A member that is merely slow must
+// This file lets an outbox keep accepting items while a member does not answer (rule W10). A member that is merely slow must
 // still slow the sender down, or a flood would queue more than Leave can hand over.
 
 const (

@@ -49,7 +49,7 @@ type BroadcastsConfig struct {
 	Receiver func(topic string) func(item []byte) bool
 }
 
-// A position is the latest item of another member that we have taken.
+// A position records the latest broadcast that we have accepted from one sender.
 type position struct {
 	number uint64
 	heard  time.Time
@@ -70,8 +70,8 @@ func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
 	}
 }
 
-// Add sends an item of a topic, and keeps it. The name has at most 255 bytes. Members of release 0.2 get only the
-// topic without a name. The error wraps [swim.ErrFull], or is the refusal of the node.
+// Add broadcasts an item, and retains the slice. The topic name has at most 255 bytes. Members of release 0.2 get only the
+// default topic. The error wraps [swim.ErrFull], or comes from [Cluster.Refusal].
 func (b *Broadcasts) Add(topic string, item []byte) error {
 	c, ok := b.ours.Load(topic)
 	if !ok {
@@ -87,7 +87,7 @@ func (b *Broadcasts) channels() (all []*channel) {
 	return all
 }
 
-// An offer is a question or a parcel with broadcasts.
+// An offer is a decoded batch of broadcasts, received directly (as a question) or through relays (as a parcel).
 type offer struct {
 	sender, after uint64
 	detail        uint64 // A question puts the count of missed items here, and a parcel the newest known generation.

@@ -104,7 +104,7 @@ func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (
 	return c.starts.of(ctx, id)
 }
 
-// pack returns a parcel. It has the form of a question, with the newest generation that we know in place of missed.
+// pack encodes a batch for the relays. The format is that of a direct call, with the newest known generation in place of missed.
 func (c *channel) pack(next *batch[[]byte], view *tree.View) (parcel []byte, count int) {
 	newest := view.Newest()
 	if time.Since(next.items[0].added) > time.Second/2 { // Some members may have started since the item was added.

@@ -9,7 +9,7 @@ import (
 // A cursor is the progress of the member at one address through the items of an outbox. When the member restarts, the
 // new process continues where the old one stopped. The mutex of the outbox guards it.
 //
-// Its numbers are those of items, and 0 <= from <= taken <= the last item.
+// Its integer fields are item sequence numbers, and 0 <= from <= taken <= the number of the last item.
 type cursor struct {
 	// member is the record that the outbox saw in its latest round.
 	member swim.Member[swim.ID]

@@ -17,7 +17,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file waits until another member has our entries.
+// This file implements the waits that ensure that another member has a copy of this node's map entries.
 
 var (
 	errNobodyStays = errors.New("no other member stays")
@@ -115,7 +115,7 @@ func (m *Maps) isConfirmed(last uint64) bool {
 	return m.out.status().safe >= last && len(m.unconfirmed.byMap(last)) == 0
 }
 
-// beyondOutbox returns the members that could confirm our writes up to last, but only by a repair.
+// beyondOutbox returns the members that could confirm our writes up to last, but only by comparing whole stores.
 func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
 	isSafe := m.out.status().safe >= last
 	merged := m.unconfirmed.byMap(last)
@@ -181,9 +181,9 @@ func cause(ctx context.Context, last error) error {
 	return fmt.Errorf("%w: %w", last, context.Cause(ctx))
 }
 
-// HandOver waits until a member that stays has all our entries, whoever wrote them: their writers may have
-// handed them to us. Merged values need a member with their function, if we have it. There is nothing to do if all
-// others leave, too.
+// HandOver waits until a member that stays has all our entries, whoever wrote them: their writers may have handed them to us. If
+// this node has a map's merge function, the map's merged values must reach a member that has it too. There is nothing to do if
+// all others leave, too.
 func (m *Maps) HandOver(ctx context.Context) error {
 	m.With(func(s *replica.Store) { // Taking the store waits for the entries that are arriving.
 		for _, e := range s.MergedValues() {
@@ -223,7 +223,8 @@ func (m *Maps) HandOver(ctx context.Context) error {
 	}
 }
 
-// awaitFirstCopy waits while the outbox can bring our writes to any member. A repair would send them a second time.
+// awaitFirstCopy waits while the outbox can still deliver our writes to some member. Comparing stores would send them a second
+// time.
 func (m *Maps) awaitFirstCopy(ctx context.Context) {
 	for {
 		progress := m.out.progressIfUnsent()
@@ -234,7 +235,7 @@ func (m *Maps) awaitFirstCopy(ctx context.Context) {
 	}
 }
 
-// drain gives the outbox a moment to reach all members. A repair would take them seconds.
+// drain briefly waits for the outbox to reach all members, which would otherwise need seconds to catch up by anti-entropy.
 func (m *Maps) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.RoundTrip)
 	defer cancel()

@@ -107,7 +107,7 @@ func (m *Maps) isMatchedBy(id swim.ID) bool {
 	return d != nil && d.from == id && m.Status().Matches(d.sum)
 }
 
-// maxWanted is how many entries an older member is asked for at once. It answers with eight of the largest size.
+// maxWanted is how many entries an older member is asked for at once. Its answer can hold eight entries of maximum size.
 const maxWanted = 8
 
 // confirmAtOlder confirms the merged writes up to last whose values an older member turns out to have.

@@ -56,10 +56,10 @@ type Maps struct {
 
 // A MapsConfig configures [Maps].
 type MapsConfig struct {
-	Period, RoundTrip time.Duration // Both come from the protocol's settings.
+	Period, RoundTrip time.Duration // Both are copied from the protocol's [swim.Config].
 	MaxItem           int           // An item of this many bytes fits into a packet of the protocol.
 	Now               func() time.Time
-	// WriterOf returns the number that stands for a member in the stamps of its writes.
+	// WriterOf returns the writer ID that identifies a member in the timestamps of its writes.
 	WriterOf func(swim.ID) uint64
 	// Joining decides whether we have copied the cluster's maps yet.
 	Joining Joining
@@ -68,10 +68,10 @@ type MapsConfig struct {
 	WrongClock func(member swim.ID, ahead time.Duration)
 }
 
-// Joining leads to the node's [joining.Machine]. Only Standing and Changed do not wait for the loop.
+// Joining gives access to the node's [joining.Machine]. All methods except Standing and Changed block on the loop.
 type Joining interface {
 	Standing() joining.Standing
-	// Changed returns a channel that is closed when the standing changes next.
+	// Changed returns a channel that is closed when the result of Standing next changes.
 	Changed() <-chan struct{}
 	// IsWaiting reports whether we lack the maps, and know of a seed or a member that may have them.
 	IsWaiting() bool
@@ -89,7 +89,7 @@ type Status struct {
 	hasUnmerged bool
 }
 
-// A key stands for a write. The outbox holds no values: a member is sent the latest value.
+// A key identifies a written entry by map name and map key. The outbox holds no values: a member is sent the latest value.
 type key struct{ name, key string }
 
 func keyOf(e *replica.Entry) key { return key{e.Map, e.Key} }
@@ -213,7 +213,7 @@ func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, 
 	return receipt{count, !isSafe, count < len(next.items)}, nil
 }
 
-// pack returns a parcel, which has the form of a call that hands over entries.
+// pack encodes a batch of writes for the relays, in the same format as a direct call.
 func (m *Maps) pack(next *batch[key], _ *tree.View) (parcel []byte, count int) {
 	question, count, _ := m.put(next)
 	return append(m.appendClock([]byte{forMaps}), question...), count
@@ -254,7 +254,7 @@ func (m *Maps) put(next *batch[key]) (question []byte, count int, merged []*repl
 	return question, count, merged
 }
 
-// call returns the answer of the store of another member.
+// call sends a request to another member's store, and returns the answer and its flags.
 func (m *Maps) call(ctx context.Context, to swim.ID, question []byte) (answer []byte, flags byte, err error) {
 	answer, err = m.cluster.Call(ctx, to, append(m.appendClock([]byte{forMaps}), question...), replica.AnswerSize(question))
 	if errors.Is(err, rpc.ErrOlder) {

@@ -67,7 +67,7 @@ type unconfirmed struct {
 // A writeRange has the numbers of the first and the last write to a key that may be unconfirmed.
 type writeRange struct{ first, last uint64 }
 
-// everything takes the place of the number of a write in a handover, which includes the values of other writers.
+// everything is a write number above all others. A handover uses it, because it also covers values that other members wrote.
 const everything = math.MaxUint64
 
 func (u *unconfirmed) add(k key, number uint64) {

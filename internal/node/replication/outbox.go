@@ -13,16 +13,16 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An outbox sends a sequence of items to every active member, to each at its own pace. Items are numbered from 1, and
-// a watermark is the number of the last item of which something holds. The outbox has goroutines only while it has
-// items. docs/internals/replication.md has its rules, and check verifies what the comments here state.
+// An outbox sends a sequence of items to every active member, to each at its own pace. Items are numbered from 1, and a watermark
+// is the number up to which all items meet a condition. The outbox has goroutines only while it has items.
+// docs/internals/replication.md has its rules, and check verifies what the comments here state.
 type outbox[T any] struct {
 	cluster Cluster
 	period  time.Duration // This is the protocol's probe period.
 	limit   int           // The outbox holds at most this many items for a responsive member.
 	// maxBytes bounds the backlog beyond limit for unresponsive members. If it is zero, limit applies to all members.
 	maxBytes int
-	// keep is how long an item stays for members that we do not know yet, or hold down by mistake.
+	// keep is how long an item stays for members that we do not know yet, or wrongly list as down.
 	keep time.Duration
 	// hasJoined reports whether the search for the cluster is over. Until then items wait for it.
 	hasJoined func() bool
@@ -30,8 +30,8 @@ type outbox[T any] struct {
 	send func(context.Context, swim.ID, batch[T]) (receipt, error)
 	// pack returns a parcel for the relays with the first count items of a batch. It may extend the batch.
 	pack func(*batch[T], *tree.View) (parcel []byte, count int)
-	// isTakenAnyTime says that members take an item whenever it comes: twice, before earlier ones, or although they have
-	// started since. Such items may be relayed again, and only the sender can keep them in order.
+	// isTakenAnyTime says that receivers accept duplicates, items out of order, and items from before their own start. Such items
+	// may be relayed again, and only the sender can keep them in order.
 	isTakenAnyTime bool
 
 	work     loop.Notifier // work fires when there are new items, or a member is ready for more.
@@ -47,7 +47,7 @@ type outbox[T any] struct {
 	cursors map[swim.Addr]*cursor
 	// relayed is the progress of the relays in a large cluster.
 	relayed relayed
-	// isRunning says that a goroutine makes rounds. That is so whenever there are items.
+	// isRunning says that the goroutine that calls round is running, which it always is while there are items.
 	isRunning bool
 
 	// None of the following watermarks exceeds the last item.
@@ -62,8 +62,8 @@ type outbox[T any] struct {
 	// awaited is like slowest, but leaves out the members that have been silent for too long. Only items up to it may be
 	// dropped. Until the node has joined, it does not exceed safe.
 	awaited uint64
-	// paced is like awaited, but leaves out all members that do not answer. The limit counts from here. It never
-	// decreases, so a member that is back has the time of that many new items to take its backlog.
+	// paced is like awaited, but leaves out all members that do not answer. The limit counts from here. It never decreases, so a
+	// returning member can work through its backlog until limit new items have been added.
 	paced uint64
 	// safe is the watermark of the items that another member keeps, so that they would survive our crash. It never
 	// decreases.
@@ -108,7 +108,7 @@ const (
 	roundsInPeriod = 50
 	longestRound   = 100 * time.Millisecond
 	timeForMember  = 200 * time.Microsecond
-	// freePauses is how much of the pauses between rounds an outbox may skip after it was idle, so that only a load is batched.
+	// freePauses is the total pause time that an outbox may skip after being idle, so that only sustained traffic is batched.
 	freePauses = 100 * time.Millisecond
 	// smallBatch is the size up to which a batch is expected to fit into one datagram, in bytes.
 	smallBatch   = 1100
@@ -182,7 +182,7 @@ func (o *outbox[T]) extend(b *batch[T]) {
 	}
 }
 
-// isSmallAfter reports whether there are items after a number, and together they make a small batch.
+// isSmallAfter reports whether there are items after the given number, and they total at most smallBatch bytes.
 func (o *outbox[T]) isSmallAfter(number uint64) bool {
 	return o.dropped <= number && number < o.last() && o.bytes-o.items[number-o.dropped].offset <= smallBatch
 }
@@ -355,7 +355,7 @@ func (o *outbox[T]) markSafe(number uint64) {
 	}
 }
 
-// An outboxStatus is how far the items of an outbox have come.
+// An outboxStatus is a snapshot of an outbox's delivery progress.
 type outboxStatus struct {
 	last, safe, abandoned uint64
 	// lacked counts the items that an active member lacked at the last update, and pending the part that we still hold.
@@ -368,7 +368,7 @@ func (o *outbox[T]) status() outboxStatus {
 	return outboxStatus{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped)), int(o.last() - o.slowest)}
 }
 
-// update looks at the members now, and not only in the next round.
+// update applies the current member list to the cursors without waiting for the next round, and returns that list.
 func (o *outbox[T]) update() Members {
 	members := o.cluster.Members()
 	o.mu.Lock()

@@ -32,7 +32,7 @@ type parcel struct {
 }
 
 const (
-	// Further items wait in the outbox, where later writes replace them, while so much is with the relays.
+	// These limit the data in flight through relays. Further items wait in the outbox, where later writes can replace them.
 	maxRelayedBytes, maxRelayedParcels = 4 << 20, 512
 	// firstCopies is how many members also get urgent items directly. The relays confirm only when all members have them.
 	firstCopies = 2
@@ -116,7 +116,7 @@ func (o *outbox[T]) withRelays() int {
 	return min(int(max(o.relayed.sent, o.dropped)-max(o.relayed.judged, o.dropped)), 3*o.limit)
 }
 
-// useView says how the items travel from now on. Without a view, nothing is left to the relays.
+// useView sets the relay trees to use from now on. If view is nil, all items are sent directly.
 func (o *outbox[T]) useView(view *tree.View) {
 	if view == nil {
 		o.relayed = relayed{sent: o.last(), judged: o.last()}

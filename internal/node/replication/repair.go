@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides when whole copies are compared: after joining, after being declared down, and when digests differ.
+// This file decides when to compare whole stores (a repair): after joining, after being declared down, and when digests differ.
 
 // A digest is a checksum of another member's store.
 type digest struct {
@@ -22,7 +22,7 @@ type digest struct {
 
 var errRefused = errors.New("some entries found no room")
 
-// Compare takes the digest of another member. It does not wait.
+// Compare queues another member's store checksum for comparison with ours. It does not block.
 func (m *Maps) Compare(from swim.ID, sum uint64) {
 	select {
 	case m.digests <- digest{from, sum}:
@@ -50,14 +50,14 @@ func (m *Maps) CopyIfIdle(from swim.ID) {
 // IsComplete reports whether we have the entries that the cluster had when we joined. It does not wait.
 func (m *Maps) IsComplete() bool { return m.cfg.Joining.Standing().HasMaps() }
 
-// noteCopy reports a copy, unless that can change nothing and would only wait for the loop.
+// noteCopy reports a completed copy of the maps to the join state machine, unless that would block on the loop to no effect.
 func (m *Maps) noteCopy(c joining.Copy) {
 	if s := m.cfg.Joining.Standing(); !s.HasMembers() || s.WasAlone || s.IsRefreshing {
 		m.cfg.Joining.NoteCopy(c)
 	}
 }
 
-// Heard notes that a packet of a member has come. It does not wait.
+// Heard records that a packet arrived from a member. It does not block.
 func (m *Maps) Heard(from swim.ID) {
 	if m.catchUps.Load() > 0 {
 		m.offerCatchUp(from)
@@ -96,7 +96,7 @@ func (m *Maps) catchUp(ctx context.Context, with swim.ID) {
 	m.catchUps.CompareAndSwap(left, 0) // A new count stays, because we were down again meanwhile.
 }
 
-// Run repairs the copy, with one member at a time, until the context ends.
+// Run synchronises the local store with one member at a time, until the context ends.
 func (m *Maps) Run(ctx context.Context) {
 	for {
 		select {
@@ -152,7 +152,7 @@ func (m *Maps) postponeRepair() bool {
 	return time.Now().Before(m.nextRepair)
 }
 
-// compare repairs the copy with a member whose digest calls for that (rule W9).
+// compare synchronises the store with a member if that member's checksum shows the need (rule W9).
 func (m *Maps) compare(ctx context.Context, d digest) {
 	if m.isInFlux(d) {
 		m.With(func(s *replica.Store) { s.NoteMeeting(m.cfg.Now()) })
@@ -225,8 +225,8 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error)
 	return flags, err
 }
 
-// repair makes our copy and that of a member equal, and returns the flags of its answers together. With
-// unlessJoining it leaves that to a member that is still copying, or the entries would travel twice.
+// repair synchronises our store with a member's, and returns the combined flags of its answers. If unlessJoining is set and the
+// member is still copying the maps, repair stops early, because the entries would otherwise be sent twice.
 func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (all byte, err error) {
 	return m.runRepair(ctx, m.store.NewRepair(), with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
 }

@@ -22,9 +22,9 @@ import (
 // A Cluster is what the package needs of a node. Its methods are called concurrently. A method that may wait for the protocol's
 // goroutine is never called with a lock that this goroutine takes.
 type Cluster interface {
-	// Members returns the other members, also those that are gone.
+	// Members returns the other members, including those that are down or have left.
 	Members() Members
-	// Call returns the result of [Answer] at a member. Its errors are those of package rpc.
+	// Call sends a request to a member, and returns the result of that member's [Answer]. The errors come from package rpc.
 	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
 	// Tree returns the view for the relay, or nil if the cluster is too small to need it.
 	Tree() *tree.View
@@ -37,9 +37,9 @@ type Cluster interface {
 	Pipelines(swim.ID) bool
 	// CannotRelay reports whether a member is known to be of a release without relays. It does not wait.
 	CannotRelay(swim.ID) bool
-	// Window returns how many bytes the node may have on their way. It does not wait.
+	// Window returns how many bytes the node may have in flight. It does not wait.
 	Window() int
-	// RetryAfter returns after how long the answer of a member is late. It does not wait.
+	// RetryAfter returns how long to wait for a member's answer before retrying. It does not block.
 	RetryAfter(swim.ID) time.Duration
 	// LastArrival returns when a member last became active here. It does not wait.
 	LastArrival() time.Time
@@ -60,7 +60,7 @@ type Cluster interface {
 	SendItem(to swim.ID, item []byte)
 	// Exchange sends up to three items to a member over a stream, and handles its answers.
 	Exchange(ctx context.Context, to swim.ID, items ...[]byte) error
-	// Ask is like Exchange, but returns the items that answer.
+	// Ask is like Exchange, but returns the items in the reply.
 	Ask(ctx context.Context, to swim.ID, items ...[]byte) ([][]byte, error)
 }
 
@@ -94,7 +94,7 @@ func (all Members) anyDown() bool {
 	return false
 }
 
-// The first byte of a question says which part it is for. Package absence has the next number.
+// The first byte of a request selects its handler. The value after the last one here is taken by package absence.
 const (
 	forMaps byte = iota + 1
 	forBroadcasts
@@ -132,7 +132,7 @@ func hasItems(question []byte) bool {
 	return len(question) > 0 && (question[0] == forBroadcasts || question[0] == forBroadcastsAhead)
 }
 
-// Take takes a parcel that was relayed, and reports whether to confirm it. A parcel is never empty.
+// Take applies a relayed batch of writes or broadcasts, and reports whether to confirm it. parcel is never empty.
 func Take(m *Maps, b *Broadcasts, self swim.ID, parcel []byte) bool {
 	return (parcel[0] == forMaps && m.takeParcel(parcel[1:])) || (parcel[0] == forBroadcasts && b.takeParcel(self, parcel[1:]))
 }

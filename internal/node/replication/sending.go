@@ -37,7 +37,7 @@ func (o *outbox[T]) maySendAhead(c *cursor) bool {
 	return time.Since(o.items[c.taken-o.dropped].added) < o.cluster.RetryAfter(c.member.ID)
 }
 
-// aheadStart returns the item after which a batch begins that is sent ahead (rule W11). The mutex is held.
+// aheadStart returns the number of the item that precedes a pipelined batch (rule W11). The mutex is held.
 func (o *outbox[T]) aheadStart(c *cursor) uint64 {
 	if o.isTakenAnyTime {
 		return c.taken
@@ -125,7 +125,7 @@ func (o *outbox[T]) batchFor(c *cursor) batch[T] {
 	defer o.mu.Unlock()
 	after := max(c.taken, o.dropped)
 	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
-	// A pioneer that is merely overtaken keeps its priority. Otherwise two members would take turns, and starve the others.
+	// The prioritised member stays so if another is merely faster. Otherwise two members would take turns, and starve the rest.
 	isVacant := o.pioneer == nil || o.pioneer.sending.goal <= o.safe
 	if isVacant && c.taken >= o.safe && c.taken < o.last() && !c.isSilent() {
 		o.pioneer = c

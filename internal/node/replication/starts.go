@@ -27,7 +27,7 @@ const (
 	uptimeTries = 3
 	// The first call is repeated if it takes longer than precise, because it also has to find a way to the member.
 	precise = 10 * time.Millisecond
-	// longestPath limits what counts as the length of a path, because packet loss inflates the estimate.
+	// longestPath caps the delay attributed to network latency, because packet loss inflates the round-trip estimate.
 	longestPath = time.Second
 )
 

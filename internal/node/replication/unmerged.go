@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file finds out whether it does harm that we have merged values without their function.
+// This file checks whether it is a problem that this node stores merged values for a map whose merge function it lacks.
 
 // unmerged holds the state of the check for merged values whose function we lack.
 type unmerged struct {
@@ -27,7 +27,7 @@ type unmerged struct {
 	dispute dispute
 }
 
-// A dispute is a merged value of ours that repairs with a member have left different from that member's value.
+// A dispute is a merged value that still differs from another member's value after synchronising with that member.
 type dispute struct {
 	value       *replica.Entry // The value is nil if there is no dispute.
 	with        swim.ID
@@ -35,7 +35,7 @@ type dispute struct {
 }
 
 const (
-	// disputePeriods is after how many periods a dispute is a problem. A member with the function ends it at once.
+	// disputePeriods is how many periods a dispute lasts before it is reported. A member with the merge function ends it at once.
 	disputePeriods = 5
 	// maxAsked is how many members one check asks for their functions.
 	maxAsked = 4
@@ -67,7 +67,7 @@ func (u *unmerged) refer(to swim.ID) {
 	u.dispute.with = to
 }
 
-// Unmerged returns a sentence if we lack the merge function of a map, and our copy of it is the only one or keeps
+// Unmerged returns a problem description if we lack the merge function of a map, and our copy of it is the only one or keeps
 // differing. It does not wait: it begins the next check, and returns the result of the last one.
 func (m *Maps) Unmerged() string {
 	u := &m.unmerged
@@ -181,7 +181,7 @@ func (m *Maps) findFunction(ctx context.Context, members Members, writer uint64,
 	return false, len(unknown) <= maxAsked
 }
 
-// askFunctions returns the functions of a member of any release.
+// askFunctions returns the merge functions of a member of any release.
 func (m *Maps) askFunctions(ctx context.Context, id swim.ID) (functionList, error) {
 	_, flags, err := m.call(ctx, id, replica.Put()) // An empty Put changes nothing, and has a short answer.
 	if err != nil && !errors.Is(err, rpc.ErrOlder) {

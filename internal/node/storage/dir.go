@@ -61,7 +61,7 @@ type Config struct {
 	Hooks       testhook.Hooks // Hooks provides the clock and the disk.
 }
 
-// Open locks the directory, and returns its saved state or nil. Without a path, the directory is nil too.
+// Open locks the data directory, and returns it with its saved state, if any. If cfg.Path is empty, both are nil.
 func Open(cfg Config) (*Dir, *statefile.State, error) {
 	ours, log := cfg.Credentials, cfg.Env.Log()
 	if cfg.Path == "" {
@@ -86,13 +86,13 @@ func Open(cfg Config) (*Dir, *statefile.State, error) {
 	return s, saved, nil
 }
 
-// Records is the source of the records in the saved state.
+// Records provides the member records to save.
 type Records interface {
 	Self() swim.Member[swim.ID]
 	State() iter.Seq[swim.Update[swim.ID]]
 }
 
-// Connect loads the maps into a store, and saves it, the records and the metadata from now on.
+// Connect loads the saved maps into store. From then on, the directory persists the maps, member records and metadata.
 func (s *Dir) Connect(core Records, store *replica.Store, names func() []byte) (err error) {
 	if s == nil {
 		return nil
@@ -153,7 +153,7 @@ func (s *Dir) Diagnose(now time.Time) {
 	s.mapsFail = err != nil
 }
 
-// Touch notes that the state has changed.
+// Touch marks the state file as out of date, so that it is written again.
 func (s *Dir) Touch() {
 	if s != nil {
 		s.changed = true
@@ -176,7 +176,7 @@ func (s *Dir) Due() swim.Instant {
 	return s.next
 }
 
-// Run writes the state beside the loop if it is due. The loop calls it.
+// Run writes the state on a background goroutine if it is due. The loop calls it.
 func (s *Dir) Run() {
 	if s == nil || !s.begin(s.cfg.Env.Clock()) {
 		return

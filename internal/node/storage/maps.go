@@ -15,7 +15,7 @@ import (
 
 const mapsFileName = "maps"
 
-// A mapsFile keeps the maps in the data directory. Unlike the state, it depends on no key.
+// A mapsFile keeps the maps in the data directory. Unlike the state file, it does not depend on the encryption keys.
 type mapsFile struct {
 	journal *journal.Journal
 	// Release 0.2 kept the maps in the state file. earlier stays there until the journal has saved the imported records.
@@ -26,12 +26,12 @@ type mapsFile struct {
 	finish func() error
 }
 
-// InspectMaps returns why a node of a cluster would set the maps in a directory aside, or fail to start with them.
+// InspectMaps returns why a node of the given cluster would set the maps file in dir aside, or fail to start with it.
 func InspectMaps(dir, cluster string) (reason string, err error) {
 	return journal.Inspect(filepath.Join(dir, mapsFileName), cluster)
 }
 
-// openMaps loads the saved maps into a store, together with those of a saved state.
+// openMaps loads the saved maps into a store, together with any that release 0.2 kept in the state file.
 func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, error) {
 	now := cfg.Hooks.Now()
 	j, aside, err := journal.Open(journal.Config{
@@ -70,7 +70,7 @@ func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
 		})
 	}()
 	f.finish = func() error {
-		var needed uint64 // Losing the history is no error, because it only refines when deletions expire.
+		var needed uint64 // Failing to save the history is harmless: it only refines when deletions expire.
 		maps.With(func(store *replica.Store) {
 			_, needed = f.journal.Progress()
 			store.SaveHistory(now())

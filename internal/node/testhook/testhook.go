@@ -9,17 +9,17 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
-// Hooks are the wall clock and the disk of a node, and a view of its inside. The functions are called concurrently.
+// Hooks let a test replace a node's wall clock and disk, and inspect its internals. The functions are called concurrently.
 type Hooks struct {
 	// Now returns the time for generations and for the stamps of entries.
 	Now func() time.Time
-	// Write is asked before size bytes are written to the data directory. It returns how many are, and
-	// an error if the write fails after these. It may block.
+	// Write is called before size bytes are written to the data directory. It returns how many bytes to write, and an error if
+	// the write should then fail. It may block.
 	Write func(size int) (int, error)
 	// Interfaces returns the network interfaces of the machine. If it is nil, the real ones are used.
 	Interfaces func() ([]localaddr.Interface, error)
 
-	// NarrowTree makes three members enough to relay, and their tree a binary one.
+	// NarrowTree enables relaying in clusters as small as three members, and makes the relay tree binary.
 	NarrowTree bool
 
 	// Built is given the parts of the node before it starts, for tests that look inside.

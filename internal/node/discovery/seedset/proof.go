@@ -9,9 +9,9 @@ import (
 	"github.com/selkie-go/selkie/transport/stream"
 )
 
-// MissingProof returns the reasons why the seeds do not rule out a cluster that the node at self has not met. It is
-// empty if every lookup has succeeded, self is listed, and every other address has refused a connection or
-// leads to a member, which isFound tells. Unlike with [Set.Status], time settles nothing.
+// MissingProof returns the reasons why the seeds do not rule out a cluster that the node at self has not met. It is empty if
+// every lookup has succeeded, self is listed, and every other address has refused a connection or leads to a member, as reported
+// by isFound. Unlike with [Set.Status], a timeout never counts as proof.
 //
 // The seeds are meant to list every member, so an answer that lacks self is outdated and may lack other members too.
 func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status {

@@ -1,6 +1,6 @@
-// Package seedset has what a node knows of its seeds: sources name hosts, hosts have addresses, and a member
-// may answer at each. It keeps their limits, and says why none has answered. Its owner does the asking, and
-// calls it from one goroutine.
+// Package seedset tracks the state of a node's seeds: each source returns host names, each host resolves to addresses, and a
+// member may answer at each address. The package limits their number, and explains why no seed has answered. The caller performs
+// the lookups and requests, and must use the package from one goroutine.
 package seedset
 
 import (
@@ -23,13 +23,13 @@ const (
 	MaxSeeds     = 512 // MaxSeeds applies to all sources together.
 )
 
-// Timeout is how long a seed has time to answer before it counts as silent.
+// Timeout is how long a seed has to answer before it counts as silent.
 const Timeout = 10 * time.Second
 
 // A Set is a list of seed sources that share the limit MaxSeeds.
 type Set []*Source
 
-// A Source names hosts.
+// A Source holds the hosts that one seed provider has returned.
 type Source struct {
 	Attempt
 	Name    string
@@ -70,7 +70,7 @@ func (c *Contact) isRunning() bool {
 	return c.Member != (swim.ID{}) || (c.Answered && c.Err == nil) || c.refusal() != ""
 }
 
-// isStranger reports whether the node at the address has other credentials.
+// isStranger reports whether the node at the address has another cluster name or encryption key.
 func (c *Contact) isStranger() bool {
 	return c.isRunning() && c.Member == (swim.ID{}) && c.refusal() == ""
 }
@@ -87,7 +87,7 @@ func (c *Contact) isOutOfReach() bool {
 	return c.IsBeyondLoopback && !c.isRunning() && !errors.Is(c.Err, syscall.ECONNREFUSED)
 }
 
-// An Attempt is a lookup or a connection that is tried again, with the result of the last time.
+// An Attempt holds the latest result of a lookup or connection that is retried.
 type Attempt struct {
 	Since    swim.Instant // Since is the time of the first try.
 	Answered bool
@@ -107,8 +107,8 @@ func (a *Attempt) open(now swim.Instant) bool {
 	return !known && now.Sub(a.Since) < Timeout
 }
 
-// TakeNames takes the answer of a source, and returns the hosts to look up. If there are too many, those
-// for which isMember is true are left out first.
+// TakeNames records the host names that a source returned, and returns the hosts to look up. If there are too many, those for
+// which isMember is true are left out first.
 func (s *Source) TakeNames(names []string, err error, now swim.Instant, isMember func(name string) bool) []*Host {
 	s.Answer(err)
 	if err == nil {
@@ -142,8 +142,8 @@ func (s *Source) TakeNames(names []string, err error, now swim.Instant, isMember
 	return look
 }
 
-// TakeAddresses takes the answer to the lookup of a host, as far as the set has room. Addresses for which
-// isMember is true are left out first.
+// TakeAddresses records the addresses that a host resolved to, up to the set's capacity. Addresses for which isMember is true are
+// left out first.
 func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant, isMember func(swim.ID) bool) {
 	h.looking = false
 	h.Answer(err)
@@ -227,7 +227,7 @@ func (all Set) size() (size int) {
 	return size
 }
 
-// Check verifies the limit of contacts.
+// Check verifies that the set has at most MaxSeeds addresses.
 func (all Set) Check() error {
 	if all.size() > MaxSeeds {
 		return fmt.Errorf("%d contacts, of at most %d", all.size(), MaxSeeds)
@@ -235,8 +235,8 @@ func (all Set) Check() error {
 	return nil
 }
 
-// Seeds returns the members that the core contacts until they are active. Services are not among
-// them, because the core compares addresses.
+// Seeds returns the members that the core contacts until they are active. Addresses that forward to another address, such as load
+// balancers, are left out, because the core compares addresses.
 func (all Set) Seeds() (ids []swim.ID) {
 	for _, s := range all {
 		for _, c := range s.Others() {
@@ -248,7 +248,7 @@ func (all Set) Seeds() (ids []swim.ID) {
 	return ids
 }
 
-// IsSearching reports whether a seed that leads to no member yet may still do so in time.
+// IsSearching reports whether a seed that has not yet led to a member may still do so before its timeout.
 func (all Set) IsSearching(now swim.Instant, isFound func(*Contact) bool) bool {
 	mayLetUsIn := func(c *Contact) bool {
 		return !isFound(c) && (c.open(now) || (c.isRunning() && now.Sub(c.Since) < Timeout))

@@ -66,7 +66,7 @@ func printable(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// IsEmpty reports whether there is no seed to give a reason for.
+// IsEmpty reports whether the status lists no seeds.
 func (t *Status) IsEmpty() bool { return len(t.reasons) == 0 }
 
 // String lists the seeds with the reasons.

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// A Question asks a witness to try the sender at its advertised address.
+// A Question asks another member, the witness, to test whether it can reach the sender's advertised address.
 //
 //	number u64 | token u64 | flags u8
 type Question struct {
@@ -45,7 +45,7 @@ func ReadQuestion(b []byte) (q Question, ok bool) {
 	return Question{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), flags&flagDial != 0, flags&flagComplains != 0}, true
 }
 
-// An Answer follows the number of its question.
+// An Answer is the witness's reply. On the wire it comes after the question's number.
 //
 //	outcome u8 | generation u64 | length u8, address
 type Answer struct {

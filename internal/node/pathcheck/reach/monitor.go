@@ -57,8 +57,8 @@ type finding struct {
 
 func (f *finding) isBroken() bool { return f.strikes >= strikes }
 
-// NewMonitor returns a monitor that waits for the first call of [Monitor.Suspect]. Members that have declared
-// us down send a packet at least once in the time of memory.
+// NewMonitor returns a monitor that waits for the first call of [Monitor.Suspect]. Members that have declared us down send a
+// packet at intervals no longer than memory.
 func NewMonitor(memory time.Duration) *Monitor {
 	return &Monitor{memory: memory, due: never, pause: Pause}
 }
@@ -93,7 +93,7 @@ func (m *Monitor) pausedUntil() swim.Instant {
 	return m.began.Add(Pause)
 }
 
-// Heard notes a packet of a member.
+// Heard records that a packet arrived from a member.
 func (m *Monitor) Heard(now swim.Instant, from swim.ID) {
 	for i := range m.retained {
 		if s := &m.retained[i]; s.isSilent && s.ID == from {
@@ -105,7 +105,7 @@ func (m *Monitor) Heard(now swim.Instant, from swim.ID) {
 	}
 }
 
-// DeclaredDown notes that other members have agreed that we are down. So they reach each other, and not us.
+// DeclaredDown notes that other members have agreed that we are down. This shows that they reach each other, but not us.
 func (m *Monitor) DeclaredDown(now swim.Instant) {
 	if m.isDown = true; m.isOpen {
 		m.due = min(m.due, now)
@@ -210,10 +210,10 @@ func (m *Monitor) Skip() {
 // Delay moves the round that is due to a later time. A call of [Monitor.Suspect] can bring it forward again.
 func (m *Monitor) Delay(until swim.Instant) { m.due = until }
 
-// Postpone lets the next round wait for a witness that will soon be there.
+// Postpone delays the next round, so that a member that is about to become available can serve as a witness.
 func (m *Monitor) Postpone() { m.due = max(m.due, m.ended.Add(Pause/2)) }
 
-// take takes the trials with living witnesses, and reports whether the path is closer to being broken.
+// take records one path's results with live witnesses, and reports whether the path failed but does not yet count as broken.
 func (f *finding) take(path Path, living []Trial) bool {
 	failed := slices.DeleteFunc(slices.Clone(living), func(t Trial) bool { return !t.Outcomes[path].Fails() })
 	switch {
@@ -261,6 +261,6 @@ func (m *Monitor) IsUnreachable() bool { return m.isDeaf() || m.isMute() }
 // isDeaf reports whether nothing but answers arrives at our advertised address.
 func (m *Monitor) isDeaf() bool { return m.paths[DatagramsIn].isBroken() && m.paths[DialIn].isBroken() }
 
-// isMute reports whether members are heard that get nothing from us. Unless they have declared us down
-// together, the fault may as well be theirs.
+// isMute reports whether we receive packets from members that receive none from us. This counts only once they have declared us
+// down, because until then the fault could be on their side.
 func (m *Monitor) isMute() bool { return m.isDown && m.paths[Echo].isBroken() }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A Report says what is broken and what may help. Its texts are empty where all is well.
+// A Report describes each broken path and a possible remedy. A field is empty if there is no such problem.
 type Report struct {
 	Unreachable, Datagrams, Streams string
 }
@@ -18,7 +18,7 @@ type Self struct {
 	OnlyTCP           bool // Datagrams travel over TCP connections.
 }
 
-// protocols returns what the transport needs, with a word between them.
+// protocols returns "TCP" for a TCP-only transport, and otherwise "UDP" and "TCP" joined by the given conjunction.
 func (s Self) protocols(and string) string {
 	if s.OnlyTCP {
 		return "TCP"
@@ -102,7 +102,7 @@ func (s Self) mute(trials []Trial) string {
 
 const lacksKey = "connections are accepted there and then refused, so compare the keys ('selkie keys list'), or look for a proxy"
 
-// open is the remedy for a protocol that does not come in.
+// open returns the advice for blocked incoming UDP or TCP traffic.
 func (s Self) open(protocol string, trials []Trial) string {
 	text := fmt.Sprintf("open port %d for incoming %s", s.Advertised.Port(), protocol)
 	if s.Advertised.Port() != s.Bound.Port() || (s.Advertised.Addr() != s.Bound.Addr() && !s.Bound.Addr().IsUnspecified()) {
@@ -129,7 +129,7 @@ func (s Self) unanswered(trials []Trial, noStreams bool) string {
 	return text + fmt.Sprintf("open UDP in both directions, and check that others reach the advertised address %v (%s)", s.Advertised, advertise)
 }
 
-// undialled explains why streams of others fail.
+// undialled explains why incoming TCP connections fail.
 func (s Self) undialled(trials []Trial) string {
 	text := fmt.Sprintf("TCP connections of %s to %v ", names(trials), s.Advertised)
 	if outcome := trials[0].Outcomes[DialIn]; outcome != Unanswered {

@@ -1,8 +1,8 @@
-// Package reach finds out whether a member and its peers can reach each other, by datagram and by stream, in
-// both directions. The member tries a few witnesses, and asks each to try it in return. A path is broken if
-// it fails with every witness that is known to be alive, several times in a row.
+// Package reach finds out whether a member and its peers can reach each other, by datagram and by stream, in both directions. The
+// member contacts a few peers, called witnesses, and asks each to contact it in return. A path is broken if it fails with every
+// witness that is known to be alive, several times in a row.
 //
-// The package decides and explains. The node sends and waits.
+// This package only schedules the tests and interprets their results. The caller does the network I/O.
 package reach
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Witness is a member with which the paths are tried.
+// A Witness is a peer against which connectivity is tested.
 type Witness struct {
 	ID swim.ID
 	// Seed is another address at which the witness has answered, if any. It is used if the advertised address fails.
@@ -20,7 +20,7 @@ type Witness struct {
 	HasFailed bool
 }
 
-// An Outcome is the result of trying one path. Its numbers are on the wire.
+// An Outcome is the result of trying one path. Its numeric values are part of the wire format.
 type Outcome uint8
 
 // The outcomes.
@@ -34,7 +34,7 @@ const (
 	numOutcomes
 )
 
-// Fails reports whether a path was tried in vain.
+// Fails reports whether a path was tested and failed.
 func (o Outcome) Fails() bool { return o > Works }
 
 // String says how a stream ended.
@@ -42,7 +42,7 @@ func (o Outcome) String() string {
 	return [numOutcomes]string{"not tried", "answered", "timed out", "refused", "accepted, but not answered", "answered by another member"}[o]
 }
 
-// A Path is a way between us and a witness.
+// A Path is a combination of transport and direction between this node and a witness.
 type Path uint8
 
 // The paths.
@@ -54,7 +54,7 @@ const (
 	numPaths
 )
 
-// A Trial has the outcomes with one witness.
+// A Trial holds the results of testing all paths with one witness.
 type Trial struct {
 	Witness
 	Outcomes [numPaths]Outcome
@@ -76,7 +76,7 @@ func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
 }
 
-// isComplete reports whether the witness has done all that it can.
+// isComplete reports whether the witness has answered, and has tested the return paths if its release supports that.
 func (t *Trial) isComplete() bool {
 	return t.HasAnswered && (t.IsOld || t.Outcomes[DatagramsIn] != Untried)
 }

@@ -7,7 +7,7 @@ type assembly struct {
 	size  int            // size counts the bytes of data and ahead together.
 }
 
-// add keeps a copy of some bytes, unless they are known or too many pieces wait.
+// add copies the piece at offset, unless it is a duplicate or too many out-of-order pieces are buffered.
 func (a *assembly) add(offset int, b []byte) {
 	if offset > len(a.data) {
 		if _, isKnown := a.ahead[offset]; !isKnown && len(a.ahead) < maxWindow {

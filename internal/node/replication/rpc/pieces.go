@@ -184,7 +184,7 @@ func (t *pieces) expire(now time.Time) {
 	t.removeOld(now)
 }
 
-// open returns the replies to a call of ours.
+// open registers an outgoing call, and returns the channel that receives its replies.
 func (t *pieces) open(id callID) <-chan *piece {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// MaxSize is the most bytes of a question or an answer, with what the endpoint adds.
+// MaxSize is the maximum size in bytes of a question or an answer, including the endpoint's headers.
 const MaxSize = 2 << 20
 
 // MinRoom is the smallest valid value of [Config].Room.
@@ -52,7 +52,7 @@ type Config struct {
 	RoundTrips *pace.RoundTrips
 	Budget     *pace.Budget
 	Room       int
-	RoundTrip  time.Duration // RoundTrip comes from the protocol's settings.
+	RoundTrip  time.Duration // RoundTrip is copied from the protocol's [swim.Config].
 }
 
 // A StreamCall is a call that travels over a stream.
@@ -79,7 +79,7 @@ type callClass struct {
 	isLarge bool
 }
 
-// A detour is the way that worked when the usual one did not.
+// A detour remembers the route (datagrams, a stream or a third member) that worked when the usual route failed.
 type detour struct {
 	way   way
 	via   swim.ID
@@ -94,7 +94,7 @@ const (
 	byRelay
 )
 
-// detourTime is after how many round trips the usual way is tried again.
+// detourTime is how long a detour is used before the usual route is tried again, in round trips.
 const detourTime = 120
 
 // New returns an endpoint.
@@ -113,7 +113,7 @@ func AsBulk(ctx context.Context, isFirstCopy bool) context.Context {
 
 type stalledKey struct{}
 
-// WhenStalled returns a context whose calls run a function whenever a way has failed, before they try the next.
+// WhenStalled returns a context that makes a call run f each time a route fails, before it tries the next route.
 func WhenStalled(ctx context.Context, f func()) context.Context {
 	return context.WithValue(ctx, stalledKey{}, f)
 }
@@ -158,7 +158,7 @@ type outcome struct {
 
 func (o outcome) isAnswer() bool { return o.err == nil || errors.Is(o.err, ErrOlder) }
 
-// tryWays tries some ways in turn. The third member is via, or a random one if that is zero.
+// tryWays tries the given routes in order. A relayed attempt goes through via, or through a random member if via is zero.
 func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.ID) outcome {
 	var failed error
 	for _, w := range ways {
@@ -253,7 +253,7 @@ func (c *Endpoint) Expire() {
 	maps.DeleteFunc(c.detours, func(_ callClass, d detour) bool { return now.After(d.until) })
 }
 
-// An attempt is a call that is about to take one of the ways.
+// An attempt holds the parameters for trying a call over one route.
 type attempt struct {
 	to          swim.ID
 	body        []byte

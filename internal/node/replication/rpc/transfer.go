@@ -28,7 +28,7 @@ const (
 	firstTries, laterTries = 4, 8
 	// The time between two copies doubles, up to longestPause times the first one.
 	longestPause = 4
-	// maxWait is for how many round trips of the protocol a member may work on a call.
+	// maxWait is how long a member may take to handle a call, in multiples of Config.RoundTrip.
 	maxWait = 60
 )
 

@@ -110,7 +110,7 @@ func (b *batch) settle(r batchReport) {
 	}
 }
 
-// A record is the report on a batch of another member, which that member has yet to fetch.
+// A record holds the delivery report for an incoming batch, for its sender to fetch.
 type record struct {
 	report []byte // The report is nil while the batch is pending.
 	asked  time.Time
@@ -126,7 +126,7 @@ func reportOn(view *ring, a arc, gaps map[gap]struct{}) []byte {
 	return r.bytes()
 }
 
-// A Delivery is a parcel of ours on its way. Its methods may be called concurrently.
+// A Delivery tracks a parcel that this node has sent through the relays. Its methods may be called concurrently.
 type Delivery struct {
 	view   *View
 	gaps   map[gap]struct{}

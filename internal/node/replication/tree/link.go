@@ -155,7 +155,7 @@ func (l *link) question() (q question) {
 	return q
 }
 
-// call asks the head of a link, and takes its reports.
+// call sends a question to the link's member, and processes the delivery reports in its answer.
 func (r *Relay) call(ctx context.Context, l *link, q question) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -193,7 +193,7 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 	}
 }
 
-// longestPoll is the most intervals between two questions for reports. They also show that the head is still there.
+// longestPoll is the longest gap between polls for reports, in units of Relay.interval. Polls also show that the head is alive.
 const longestPoll = 3
 
 func (l *link) takeReports(numbers []uint64, reports []batchReport) {

@@ -8,7 +8,7 @@ const (
 	// lightRate is the most parcels a second that count as a light load. At about this rate, sending each alone takes as
 	// many packets as batches do.
 	lightRate = 30
-	// lightBurst is by how many parcels the cluster may be ahead of that rate.
+	// lightBurst is the number of parcels by which a burst may exceed lightRate.
 	lightBurst = 6
 )
 
@@ -32,7 +32,7 @@ func (r *Relay) IsLight() bool {
 	return r.load.isLight()
 }
 
-// NoteDirect adds a batch to the load that this member has sent or received without the relays.
+// NoteDirect counts towards the load a batch that this member has sent or received without the relays.
 func (r *Relay) NoteDirect() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,13 +11,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Config connects a relay to its node. All functions are called concurrently, and only the first three may wait.
+// A Config connects a relay to its node. All functions are called concurrently, and only View, Call and Take may block.
 type Config struct {
 	View func() *View
 	// Call returns the result of [Relay.Answer] at a member. isInZone says that the question has a batch for members of
 	// that member's zone. It calls stalled as soon as one way there has failed.
 	Call func(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error)
-	// Take takes the parcel of another member, and reports whether to confirm it. self is our identity.
+	// Take applies another member's parcel locally, and reports whether to confirm it. self is our identity.
 	Take func(self swim.ID, parcel []byte) bool
 	// IsOlder reports whether a member is known to be of a release that does not relay.
 	IsOlder func(swim.ID) bool
@@ -25,7 +25,7 @@ type Config struct {
 	IgnoresZones func(swim.ID) bool
 	// BatchSize returns how many bytes a call should have at most.
 	BatchSize func() int
-	// HasBacklog reports whether data waits for our own link.
+	// HasBacklog reports whether outgoing data is queued because this node's send window is full.
 	HasBacklog func() bool
 	// Go starts a goroutine, unless the node has ended. The context ends with the node.
 	Go func(func(context.Context))
@@ -52,7 +52,7 @@ type Relay struct {
 }
 
 const (
-	// maxBytes bounds the memory for the batches of others, in which each counts with recordCost beside its content.
+	// maxBytes limits the memory for other members' batches. Each batch counts as its content plus recordCost bytes.
 	maxBytes, recordCost = 64 << 20, 512
 	// maxAvoided limits how many unsuspected members we bypass. If more fail, the cause is probably on our side.
 	maxAvoided = 8

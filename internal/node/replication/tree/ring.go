@@ -98,7 +98,7 @@ func (v *ring) search(p position) (index int, found bool) {
 // A span is a number of consecutive members of a ring. It may wrap around.
 type span struct{ start, count int }
 
-// An arc is a span in a form that holds for any view: the positions of its ends, which belong to it.
+// An arc describes a span by its first and last position, inclusive, so that members with different views can interpret it.
 type arc struct {
 	first, last position
 	sum         position // The sum of the members' positions shows the receiver whether it knows the same members.

@@ -7,9 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides which members head the tasks of a job. The mutex of the relay is held in all of it.
+// This file chooses the head of each task: the member that forwards it. All its functions require Relay.mu to be held.
 
-// begin divides a task of which we are the head among our neighbours, and hands the same job to some other zones.
+// begin splits a task that this node must forward among its neighbours in the tree, and sends the same job to otherZones.
 func (r *Relay) begin(view *View, ours task, otherZones []*ring) {
 	if len(r.links) > 0 && view != r.reviewed { // Otherwise the job would overtake jobs that wait for a failed head.
 		r.reviewAll(view)
@@ -24,8 +24,8 @@ func (r *Relay) begin(view *View, ours task, otherZones []*ring) {
 	j.release()
 }
 
-// enter hands a job to one member of another zone, which is responsible for that whole zone. It is the first suitable one
-// after our own position, so that the members of a zone share the writers of the others.
+// enter hands a job to one member of another zone, which is responsible for that whole zone. It is the first suitable one after
+// our own position, so that different writers enter the zone through different members.
 func (r *Relay) enter(j *job, zone *ring, self position) {
 	size := len(zone.nodes)
 	first, _ := zone.search(self)
@@ -66,7 +66,7 @@ func (r *Relay) bypass(t task) {
 	r.passOn(t)
 }
 
-// avoid relieves a member of relaying for a while, and reports whether we can afford that.
+// avoid stops using a member as a relay for a while. It reports false if too many members are already avoided.
 func (r *Relay) avoid(id swim.ID) bool {
 	now := time.Now()
 	maps.DeleteFunc(r.avoided, func(_ swim.ID, until time.Time) bool { return now.After(until) })

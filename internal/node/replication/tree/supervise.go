@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 )
 
-// This file takes tasks away from heads that are gone, silent or slow. The mutex is held in all of it but supervise.
+// This file reassigns the tasks of relays that are gone, silent or slow. All functions except supervise require Relay.mu.
 
 // A relay gives up on a head that still answers when a task has lasted longestTask times Relay.patience.
 const longestTask = 100

@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Shape says when members relay, and how wide their tree is. They need not agree on it.
+// A Shape says when members relay, and how wide their tree is. Members may use different shapes.
 type Shape struct {
 	MaxDirect int // A writer serves up to this many members itself under any load.
 	MaxLight  int // A writer serves up to this many members itself under a light load.
@@ -16,10 +16,10 @@ type Shape struct {
 	MaxLeaves int // A group of up to this many members is not divided further.
 }
 
-// DefaultShape gives 1,000 members four or five levels.
+// DefaultShape arranges 1,000 members in a tree of four or five levels.
 var DefaultShape = Shape{MaxDirect: 40, MaxLight: 250, Bits: 3, MaxLeaves: 10}
 
-// maxZones is the most other zones to which a writer sends a copy each. With more, it ignores the zones.
+// maxZones limits the number of other zones that each get a copy from a writer. With more zones, the writer ignores zones.
 const maxZones = 32
 
 // A View has the trees of the active members at one moment. It is never changed.

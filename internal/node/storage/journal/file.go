@@ -29,7 +29,7 @@ func (f *file) create(label string, records iter.Seq[[]byte]) error {
 // append adds records. The error wraps [fs.ErrNotExist] if the earlier ones are gone.
 func (f *file) append(records [][]byte) error { return f.write(0, nil, slices.Values(records)) }
 
-// write puts some bytes and then records after the whole frames, and flushes them.
+// write appends b and then the records after the last complete frame, and flushes them.
 func (f *file) write(flag int, b []byte, records iter.Seq[[]byte]) (err error) {
 	out, err := os.OpenFile(f.path, os.O_WRONLY|flag, 0o600)
 	if err != nil {
@@ -67,7 +67,7 @@ func writeFrames(out io.Writer, b []byte, offset int64, records iter.Seq[[]byte]
 	return offset + int64(len(b)), err
 }
 
-// cutOff removes what a crash or a failed write has left.
+// cutOff truncates the incomplete data that a crash or a failed write has left after the last complete frame.
 func (f *file) cutOff(out *os.File) error {
 	switch info, err := out.Stat(); {
 	case err != nil:
@@ -100,8 +100,8 @@ type compaction struct {
 	done chan error
 }
 
-// install completes the new file, unless the snapshot has failed, and puts it in place of the old one. If
-// it is not known which of the two is there, the size becomes 0.
+// install completes the new file, unless the snapshot has failed, and puts it in place of the old one. If the rename fails,
+// either file may be in place, so old.size is set to 0 to force a rewrite.
 func (c *compaction) install(old *file, failed error) error {
 	if failed == nil && len(c.tail) > 0 {
 		failed = c.append(c.tail)

@@ -15,7 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
-// A file is a line with its version, and frames. The first frame has the label, each other one a record:
+// A file consists of a version line followed by frames. The first frame holds the cluster name, and each later frame a record:
 //
 //	length u32 | checksum of the record u32 | checksum of these and the frame's offset u32 | record
 //
@@ -34,7 +34,7 @@ func headSum(head []byte, offset int64) uint32 {
 	return crc32.Update(uint32(offset), castagnoli, head[:8])
 }
 
-// appendFrame appends a record to bytes that begin at an offset of the file.
+// appendFrame appends a framed record to b. offset is the position of the start of b in the file.
 func appendFrame(b []byte, offset int64, record []byte) []byte {
 	at := len(b)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(record)))
@@ -52,8 +52,8 @@ type content struct {
 // readBuffer is how many bytes are read at once.
 const readBuffer = 32 << 10
 
-// parse reads a file of some size as a stream, so it needs memory for only one record. It passes each record to load,
-// which must not keep it. It stops after the first frame if that has another label.
+// parse reads a file of size bytes as a stream, so it needs memory for only one record. It passes each record to load, which must
+// not keep it. It stops after the first frame if that has another label.
 func parse(file io.ReaderAt, size int64, label string, load func(record []byte)) (c content, err error) {
 	written, err := sizeWithoutZeros(file, size) // A crash may leave zeros in place of the last write.
 	if err != nil {

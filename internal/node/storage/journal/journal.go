@@ -1,6 +1,5 @@
-// Package journal keeps the records of the maps in a file. It appends changes as they come, and replaces the
-// file by a snapshot when that has doubled. After a crash at any byte the file has all records up to some
-// point.
+// Package journal keeps the records of the maps in a file. It appends changes as they come, and replaces the file by a snapshot
+// when the file has doubled in size. After a crash at any byte the file has all records up to some point.
 package journal
 
 import (
@@ -26,7 +25,7 @@ type Config struct {
 	Label string
 	// Load is given each saved record in order. It must not keep the bytes.
 	Load func(record []byte) error
-	// Admit is asked before each write, see package testhook.
+	// Admit is called before each write, and returns how many bytes to write. Tests use it to simulate disk failures.
 	Admit func(size int) (int, error)
 }
 
@@ -52,13 +51,13 @@ type Journal struct {
 }
 
 const (
-	// Writes are a pause apart, unless a caller waits. A failed write is repeated after retry.
+	// pause is the interval between writes, unless a caller is waiting. retry is the delay after a failed write.
 	pause, retry = 100 * time.Millisecond, time.Second
-	// slow is after how long a record that is not saved is an error.
+	// slow is how long a record may stay unsaved before Err reports it.
 	slow = 5 * time.Second
-	// maxWaiting is how many bytes of records wait for a disk that works, and maxWaitingInVain for one that fails.
+	// maxWaiting limits the bytes of queued records while the disk works, and maxWaitingInVain while writes fail.
 	maxWaiting, maxWaitingInVain = 64 << 20, 1 << 20
-	// slack is by how much a file may outgrow twice its snapshot.
+	// A file is compacted when it is larger than twice the snapshot size plus slack bytes.
 	slack = 1 << 20
 )
 
@@ -68,8 +67,8 @@ var ErrSlow = errors.New("the disk does not answer")
 // An Aside is a file that could not be used as it was, and is kept under another name.
 type Aside struct{ Path, Reason string }
 
-// Open loads a file, if there is one. Of a damaged one it loads what it can, and sets a copy aside. A file
-// that cannot be read, or is of another version, is an error and stays as it is.
+// Open loads a file, if there is one. If the file is damaged, Open loads the intact records and keeps a copy under another name.
+// A file that cannot be read, or is of another version, is an error and stays as it is.
 func Open(cfg Config) (*Journal, *Aside, error) {
 	j := &Journal{
 		label: cfg.Label, file: file{path: cfg.Path, admit: cfg.Admit},
@@ -127,7 +126,7 @@ func copyFile(out io.Writer, path string) error {
 	return err
 }
 
-// whyForeign returns why a file does not belong to the cluster of a label, or nothing if it does.
+// whyForeign describes the mismatch if the file belongs to a cluster other than label, and otherwise returns "".
 func (c content) whyForeign(label string) string {
 	if c.label == nil || string(c.label) == label {
 		return ""
@@ -150,7 +149,7 @@ func Inspect(path, label string) (reason string, err error) {
 	return cmp.Or(c.whyForeign(label), reason), nil
 }
 
-// SetAside writes records to a file beside the journal that can take its place, and returns the name.
+// SetAside writes records to a backup file in the journal's directory and format, and returns the file's name.
 func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
 	return durable.WriteAside(j.file.path, func(out io.Writer) error {
 		_, err := writeFrames(out, appendFrame([]byte(header), 0, []byte(j.label)), 0, records)
@@ -226,8 +225,8 @@ func (j *Journal) err() error {
 	return j.failure
 }
 
-// Run writes until stop is closed, and returns an error if some records are not saved then. snapshot
-// returns records that stand for all so far. They take about size bytes at present.
+// Run writes queued records until stop is closed, and returns an error if any are unsaved then. snapshot returns records that
+// replace all records appended so far, and size is the approximate size of the current snapshot in bytes.
 func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[]byte]) error {
 	j.compactAt = 2*int64(size) + slack
 	for {
