@@ -262,7 +262,8 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 	now++
 	want("after a second", swim.NotifyRename)
 	now = a.Due()
-	if want("after another one", swim.NotifyUp); a.Due() != loop.Never {
+	want("after another one", swim.NotifyUp)
+	if a.Due() != loop.Never {
 		t.Errorf("nothing is held, and %v is due", a.Due())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"log"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -13,13 +14,15 @@ import (
 // A printer is a runtime that only says what a real one would do.
 type printer struct{}
 
-func (printer) Now() swim.Instant                      { return 0 }
-func (printer) Dial(swim.ID)                           {}
-func (printer) Notify(note swim.Notification[swim.ID]) { fmt.Println("tell the program:", note.Kind) }
-func (printer) SendTo(to swim.ID, _ []byte)            { fmt.Println("send a packet to", to.Addr()) }
+func (printer) Now() swim.Instant { return 0 }
+func (printer) Dial(swim.ID)      {}
+func (printer) Notify(note swim.Notification[swim.ID]) {
+	fmt.Fprintln(os.Stdout, "tell the program:", note.Kind)
+}
+func (printer) SendTo(to swim.ID, _ []byte) { fmt.Fprintln(os.Stdout, "send a packet to", to.Addr()) }
 
 func (printer) SubmitAfter(event swim.Timer[swim.ID], _ time.Duration) {
-	fmt.Println("call HandleTimer later with", event)
+	fmt.Fprintln(os.Stdout, "call HandleTimer later with", event)
 }
 
 func exampleID(address string) swim.ID {

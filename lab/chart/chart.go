@@ -87,7 +87,8 @@ func (d *drawing) lay() {
 	}
 	d.isEmpty = len(xs) == 0
 	d.x, d.y = span(d.figure.X, xs), span(d.figure.Y, ys)
-	if d.y.begin(0.5); d.hasBars {
+	d.y.begin(0.5)
+	if d.hasBars {
 		d.y.begin(1) // the length of a bar must be proportional to its value
 	}
 	d.y.pad(0.05)

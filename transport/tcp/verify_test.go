@@ -67,7 +67,8 @@ func TestAccessEndsWithTheCAOfTheOtherSide(t *testing.T) {
 		a := inMemory(t, network, 1, fixed(filesOf(t, next.Issue(certtest.Member()), old, next)))
 		b := inMemory(t, network, 2, lenient(old.Issue(certtest.Member())))
 		b.reaches(t, a, []byte{1})
-		if time.Sleep(time.Hour - time.Minute); !strings.Contains(concern.Join(a.Status().Certificate), "whose CA is about to expire") {
+		time.Sleep(time.Hour - time.Minute)
+		if !strings.Contains(concern.Join(a.Status().Certificate), "whose CA is about to expire") {
 			t.Errorf("the problem is %q", concern.Join(a.Status().Certificate))
 		}
 		time.Sleep(time.Minute + 2*time.Second)

@@ -26,7 +26,7 @@ func (g *guard) refuse(w http.ResponseWriter, r *http.Request) {
 		RefuseToken(w)
 	case hasAnyToken(r, *g.metricsTokens.Load()):
 		g.report(RefusalForbidden, r)
-		Refuse(w, http.StatusForbidden, "this token can only read /metrics and /discovery and /discovery")
+		Refuse(w, http.StatusForbidden, "this token can only read /metrics and /discovery")
 	default:
 		g.report(RefusalWrong, r)
 		RefuseToken(w)

@@ -101,7 +101,8 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, Period: time.Second, Problems: problem.NewList(nil), Losses: func() []Loss { return nil }}}
 		const turn = 450 * time.Millisecond
 		for range 100 {
-			if d.Run(false); d.due <= d.cfg.Env.Clock().Add(turn) {
+			d.Run(false)
+			if d.due <= d.cfg.Env.Clock().Add(turn) {
 				t.Fatalf("at %v it is due at %v, before the next turn", d.cfg.Env.Clock(), d.due)
 			}
 			time.Sleep(turn)
