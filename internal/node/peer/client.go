@@ -209,8 +209,8 @@ func (r *Client) AppendRequest(b []byte, to swim.ID, number uint64, rest []byte)
 	return append(b, rest...)
 }
 
-// Open parses a request. It passes the introduction to the core, unless both sides are known already
-// and the sender is not new. The error is ErrNotMember if the sender is not an active member after
+// Open parses a request. It passes the introduction to the core if IsBetweenMembers is false, or if isNew says that
+// the sender is still hidden from the application. The error is ErrNotMember if the sender is not an active member after
 // that, or if the request is for another identity. The loop calls it.
 func (r *Client) Open(m link.Message, isNew bool) (number uint64, rest []byte, err error) {
 	number, introduction, rest, ok := ReadRequest(m.Body)

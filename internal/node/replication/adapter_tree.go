@@ -70,7 +70,8 @@ func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, is
 		kind = forRelayInZone
 		needed = feature.Relays | feature.Zones
 	}
-	// A member that does not announce its features may be reachable through a third member. An older release refuses the call.
+	// The call is made even if the question for the features fails, because it may pass through a third member.
+	// A member that is too old to relay then refuses it.
 	if theirs, err := c.cfg.Features.Of(ctx, to); err != nil {
 		stalled()
 	} else if !theirs.Has(needed) {

@@ -10,8 +10,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides whether a merged value is safe at a member. A member without the map's merge function keeps only the latest
-// write, so its copy does not count. An older release does not list its functions, and counts once it is seen to have the value.
+// This file tracks which merged values are safe, that is, held by another member that will keep them. That member needs
+// the map's merge function, or it would keep only the latest write. An older member does not list its functions, so a
+// value is safe there only after a check has found it there.
 
 // A functionList is what a member says about its merge functions.
 type functionList struct {
@@ -67,7 +68,8 @@ type unconfirmed struct {
 // A writeRange has the numbers of the first and the last write to a key that may be unconfirmed.
 type writeRange struct{ first, last uint64 }
 
-// everything is a write number above all others. A handover uses it, because it also covers values that other members wrote.
+// everything is a write number above all real ones, so as an upper limit it selects every write. [Maps.HandOver] needs
+// that, because a leaving node must also pass on the values that other members wrote.
 const everything = math.MaxUint64
 
 func (u *unconfirmed) add(k key, number uint64) {
