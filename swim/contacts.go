@@ -113,7 +113,7 @@ func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
 			c.list[i].seed = true
 		} else if id.Addr() != c.self.addr {
 			c.list = append(c.list, contact[ID]{id: id, seed: true})
-			c.self.hasCluster = true
+			c.self.noteCluster()
 		}
 	}
 	c.rearm()

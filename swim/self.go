@@ -53,6 +53,9 @@ func (s *self[ID, Addr]) start(id ID) {
 	s.setIdentity(id)
 }
 
+// noteCluster notes that the owner has connected us to a cluster, so that we are no founder. Rule 6.9.
+func (s *self[ID, Addr]) noteCluster() { s.hasCluster = true }
+
 // setIdentity begins a new life.
 func (s *self[ID, Addr]) setIdentity(id ID) {
 	s.id, s.addr, s.inc = id, id.Addr(), 0
