@@ -165,7 +165,9 @@ func (d *Datagrams) Wrap(to swim.ID, channel uint8, payload []byte) []byte {
 
 func (d *Datagrams) write(datagram []byte, to netip.AddrPort) {
 	if err := d.transport.WriteTo(datagram, to); err != nil {
-		d.refused++
+		if !errors.Is(err, net.ErrClosed) { // Close may interrupt the loop's last turn.
+			d.refused++
+		}
 		d.log.Debug("not sent", "to", to, "error", err)
 		return
 	}

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"net"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -66,4 +67,15 @@ func TestReaderAwaitsADatagramBeforeItTakesABuffer(t *testing.T) {
 	d.Read(100, nil)
 	assert.Equal(t, "calls", socket.calls, []any{"await", 101, "await", 101})
 	assert.Equal(t, "datagrams", len(d.inbox.take()), 1)
+}
+
+type closedSocket struct{ faulty }
+
+func (*closedSocket) WriteTo([]byte, netip.AddrPort) error { return net.ErrClosed }
+
+func TestSendDuringCloseIsNoSendError(t *testing.T) {
+	var log logBook
+	d := NewDatagrams(&closedSocket{}, Plain(), log.logger())
+	d.Send(ann, ChannelProtocol, nil)
+	assert.Equal(t, "sent and refused", []uint64{d.sent, d.refused}, []uint64{0, 0})
 }
