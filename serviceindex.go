@@ -61,6 +61,9 @@ func offersOfPage(page []Member) (all []pageOffers) {
 	places := make(map[string]int)
 	for i := range page {
 		m := &page[i]
+		if !strings.Contains(string(m.metadata), servicetag.CommonPrefix) { // This is much faster than decoding the tags.
+			continue
+		}
 		if _, isDrained := m.Drained(); isDrained {
 			continue
 		}

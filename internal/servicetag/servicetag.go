@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// CommonPrefix begins the key of every tag that describes a service.
+	CommonPrefix = "selkie."
 	// Prefix and the name of a service are the key of its tag.
 	Prefix = "selkie.service."
 	// instancePrefix, the name of a service, a dot and a number are the key of each further instance. Release 0.3

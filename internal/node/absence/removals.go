@@ -57,8 +57,10 @@ func (c *Checker) Review() {
 	}
 	var down, witnesses []swim.Member[swim.ID]
 	for m := range c.core.Known() {
-		if _, isListed := c.cfg.Since(m.ID.Addr()); m.State == swim.Down && isListed {
-			down = append(down, m)
+		if m.State == swim.Down {
+			if _, isListed := c.cfg.Since(m.ID.Addr()); isListed {
+				down = append(down, m)
+			}
 		} else if m.State == swim.Alive && !c.core.Unanswered(m.ID) {
 			witnesses = append(witnesses, m)
 		}
