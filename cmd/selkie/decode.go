@@ -33,7 +33,7 @@ hexadecimal or binary on standard input. To decrypt it, add --key-file and --clu
 
 --wire foca and --wire foca-postcard read packets of the Rust library foca.
 --wire memberlist reads packets of hashicorp/memberlist, with base64 keys in --key-file.`,
-		Example: "  selkie decode 2031a5...\n  selkie decode - < packet.bin\n  selkie decode --wire foca 007f000001fb411f...",
+		Example: "  selkie decode 0110500a01...\n  selkie decode - < packet.bin\n  selkie decode --wire foca 007f000001fb411f...",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if wire.Name == wireMemberlist {

@@ -28,7 +28,7 @@ func (a *app) leadCommand() *cobra.Command {
 	var services []string
 	var ttl time.Duration
 	c := &cobra.Command{
-		Use:        "lead NAME -- COMMAND [ARG...]",
+		Use:        "lead [flags] NAME -- COMMAND [ARG...]",
 		SuggestFor: []string{"lock", "flock", "lease"},
 		Short:      "Run a command on one member at a time",
 		Long: `Wait for the lease NAME, run a command once, and release the lease when the command has

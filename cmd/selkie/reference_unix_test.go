@@ -14,8 +14,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -173,7 +175,22 @@ func scrapeAgent(t *testing.T) string {
 	startExampleAgent(t, dir, "a", selkie.NewKey(), "--key-file="+keyFile, "--service=web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
 		"--voters=a", "--data-dir="+filepath.Join(dir, "data"),
 		"--tls-cert="+cert, "--tls-key="+key, "--tls-ca="+ca, "--tls-peer="+certtest.Peer)
-	transport := &http.Transport{DialContext: newRemote("unix://" + filepath.Join(dir, "a")).connect}
+	endpoint := "unix://" + filepath.Join(dir, "a")
+	admin, err := client.New(endpoint, client.Options{})
+	assert.Must(t, err)
+	// One metric exists only while a client holds a lease or waits for it. The outcome does not matter.
+	go func() { _, _ = admin.AcquireLease(t.Context(), "job", "test", clitest.WaitLimit) }()
+	for deadline := time.Now().Add(clitest.WaitLimit); ; time.Sleep(10 * time.Millisecond) {
+		text := fetchMetrics(t, endpoint)
+		if strings.Contains(text, "selkie_lease_held") || time.Now().After(deadline) {
+			return text
+		}
+	}
+}
+
+func fetchMetrics(t *testing.T, endpoint string) string {
+	t.Helper()
+	transport := &http.Transport{DialContext: newRemote(endpoint).connect, DisableKeepAlives: true}
 	resp, err := (&http.Client{Transport: transport}).Get("http://agent/metrics")
 	if err != nil {
 		t.Fatal(err)
@@ -199,7 +216,7 @@ func referenceOfMetrics(t *testing.T) string {
 	}
 	return "# Metrics\n\nAn agent serves these metrics at `/metrics`, beside the usual `go_*` and `process_*` metrics. " +
 		"[Monitoring](../agent/monitoring.md#prometheus) shows how to scrape them. The `selkie_dns_*` metrics need `--dns`, and " +
-		"`selkie_leader_*` appear only in a cluster that uses [leases](../library/leases.md). " +
-		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_health_level`, `selkie_hook_*`, `selkie_dns_*`, `selkie_key_retired_seconds` and `selkie_leader_*`.\n\n" +
+		"`selkie_leader_*` and `selkie_lease_held` appear only in a cluster that uses [leases](../library/leases.md). " +
+		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_health_level`, `selkie_hook_*`, `selkie_dns_*`, `selkie_key_retired_seconds`, `selkie_leader_*` and `selkie_lease_held`.\n\n" +
 		markdownTable(rows)
 }
