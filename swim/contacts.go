@@ -55,14 +55,15 @@ func (c *contacts[ID, Addr]) forgetFound(all bool) {
 // add adds the address of a member that is not active, or returns an error of [Core.Announce].
 func (c *contacts[ID, Addr]) add(id ID) error {
 	c.forgetFound(len(c.list) >= maxContacts)
+	i := c.find(id)
 	switch _, active := c.members.activeSlot(id); {
 	case id.Addr() == c.self.addr:
 		return c.drop(DropEcho)
 	case !c.ids.encodable(id):
 		return ErrEncode
-	case active || c.has(id):
-	case c.find(id) >= 0:
-		c.list[c.find(id)] = contact[ID]{id: id}
+	case active || (i >= 0 && !c.list[i].wasFound):
+	case i >= 0:
+		c.list[i] = contact[ID]{id: id}
 	case len(c.list) >= maxContacts:
 		return ErrFull
 	default:

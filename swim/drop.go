@@ -14,7 +14,7 @@ const (
 	DropEcho                     // from our own address, or an Announce to it
 	DropMisaddressed             // for somebody else, or for an earlier life of ours
 	DropSelfRelay                // a relayed probe that names ourselves as its other end
-	DropDownSender               // its sender is down, left, or lost its address to a later identity
+	DropDownSender               // its sender is down, left, or its address belongs to a later or tied identity
 	DropFull                     // Config.MaxMembers is reached; for an unknown suspect, MaxTombstones
 	DropNewRate                  // too many new members within a second
 	DropStaleAck                 // an ack or nack for a probe that is over, or not from a member that we asked

@@ -69,7 +69,7 @@ func run(ctx context.Context, conn *udp.Conn, seeds []string, notify func(swim.N
 	for _, seed := range seeds {
 		ids = append(ids, must(swim.NewID(must(netip.ParseAddrPort(seed)), 0))) // generation 0 is any process there
 	}
-	d.input(func() { _ = d.core.SetSeeds(ids, d) }) // unlike Announce, this also finds a seed after its restart
+	d.input(func() { _ = d.core.SetSeeds(ids, d) }) // The core keeps calling each seed that is not an active member.
 	defer context.AfterFunc(ctx, func() { d.input(func() { _ = d.core.Leave(d) }) })()
 	for packet := make([]byte, 1<<16); ; {
 		n, _, err := conn.ReadFrom(packet)

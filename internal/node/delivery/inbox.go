@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -102,7 +103,7 @@ func (w *Inbox) addBroadcast(m Message) outcome {
 // arrive numbers a message, and wakes a receiver. The mutex is held.
 func (w *Inbox) arrive(m Message) waitingMessage {
 	w.arrived++
-	loop.Signal(w.more)
+	chans.Signal(w.more)
 	return waitingMessage{m, w.arrived, time.Now()}
 }
 
@@ -125,7 +126,7 @@ func (w *Inbox) next(done, closed <-chan struct{}) (m Message, ok bool) {
 	for {
 		select {
 		case <-done:
-			loop.Signal(w.more) // We may have been woken instead of another receiver.
+			chans.Signal(w.more) // We may have been woken instead of another receiver.
 			return m, false
 		case <-closed:
 			return m, false
@@ -161,7 +162,7 @@ func (w *Inbox) first() (m Message, ok bool) {
 		w.lastTaken = time.Now()
 	}
 	if len(w.direct)+len(w.broadcasts) > 0 {
-		loop.Signal(w.more)
+		chans.Signal(w.more)
 	}
 	return m, true
 }

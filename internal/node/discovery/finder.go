@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/identity"
@@ -448,7 +449,7 @@ func (d *Finder) update(s *source) {
 	d.updateSeeds()
 	d.CheckSeeds()
 	if s.joining != nil {
-		loop.Signal(s.joining)
+		chans.Signal(s.joining)
 	}
 }
 
@@ -470,7 +471,7 @@ func (d *Finder) logSeed(s *source, failure, name string, err error) {
 // AskNow makes all seed sources run their lookups immediately.
 func (d *Finder) AskNow() {
 	for _, s := range d.sources {
-		loop.Signal(s.askNow)
+		chans.Signal(s.askNow)
 	}
 }
 

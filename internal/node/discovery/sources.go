@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/localaddr"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
@@ -69,7 +70,7 @@ func (d *Finder) HeardFrom(at swim.ID) {
 		for _, c := range s.Others() {
 			if c.ID.Addr() == at.Addr() && c.Member == (swim.ID{}) {
 				c.Member = at
-				loop.Signal(s.joining)
+				chans.Signal(s.joining)
 			}
 		}
 	}

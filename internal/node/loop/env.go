@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -127,9 +126,6 @@ func (e *Env) LogDropped(err error) {
 		e.log.Debug("ignored", "reason", err)
 	}
 }
-
-// Signal wakes the reader of a channel that has room for one signal. It never blocks.
-func Signal(c chan struct{}) { chans.Signal(c) }
 
 // Violation returns the error of a check method for a broken invariant.
 func Violation(format string, args ...any) error {

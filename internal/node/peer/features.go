@@ -41,7 +41,7 @@ func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.Prun
 
 // Upkeep forgets the features of members that are no longer active. The loop calls it now and then.
 func (f *Features) Upkeep(time.Time) {
-	f.table.Prune(f.requests.loop.Core().NumActive(), f.requests.loop.IsActive)
+	f.Prune(f.requests.loop.Core().NumActive(), f.requests.loop.IsActive)
 }
 
 // NoteDeclaredDown resends pending feature requests under our new identity, because members do not answer an identity that is

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -323,7 +323,7 @@ func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
 func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan struct{}) error {
 	r := m.store.NewRepair()
 	flags, err := m.runRepair(ctx, r, to, func(byte) bool {
-		loop.Signal(answers)
+		chans.Signal(answers)
 		return true
 	})
 	var l functionList

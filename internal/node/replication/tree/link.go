@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -41,7 +41,7 @@ func (r *Relay) enqueue(t task) {
 	}
 	l.queue = append(l.queue, t)
 	if len(l.queue) == 1 || r.mustNotWait(l) {
-		loop.Signal(l.wake)
+		chans.Signal(l.wake)
 	}
 	if !r.isSupervising {
 		r.isSupervising = true
