@@ -89,3 +89,20 @@ func TestFullBatchWithTheRelaysIsABacklog(t *testing.T) {
 		})
 	}
 }
+
+// Rule R9.
+func TestItemWithTheRelaysIsSafeOnlyOnceAMemberHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRelayedPair(t)
+		p.setState(swim.Suspect) // A suspect gets no direct copy.
+		b := NewBroadcasts(p, BroadcastsConfig{Period: time.Second, Limit: 1, HasJoined: func() bool { return true }})
+		assert.Must(t, b.Add("", nil))
+		out := &b.channels()[0].out
+		time.Sleep(time.Second)
+		assert.Equal(t, "safe items before the member has one", out.status().safe, 0)
+
+		p.setState(swim.Alive)
+		time.Sleep(time.Minute)
+		assert.Equal(t, "safe items afterwards", out.status().safe, 1)
+	})
+}

@@ -23,7 +23,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-var plant = flag.Int("plant", 0, "the number of a bug in replicationbugs.txt, if the test is built with these (see .ci/sim)")
+var plant = flag.Int("plant", 0, "the number of a bug in replicationbugs.txt or relaybugs.txt, if the test is built with these (see .ci/sim)")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
