@@ -180,7 +180,8 @@ func scrapeAgent(t *testing.T) string {
 	assert.Must(t, err)
 	// One metric exists only while a client holds a lease or waits for it. The outcome does not matter.
 	go func() { _, _ = admin.AcquireLease(t.Context(), "job", "test", clitest.WaitLimit) }()
-	for deadline := time.Now().Add(clitest.WaitLimit); ; time.Sleep(10 * time.Millisecond) {
+	deadline := time.Now().Add(clitest.WaitLimit)
+	for again := time.Tick(10 * time.Millisecond); ; <-again {
 		text := fetchMetrics(t, endpoint)
 		if strings.Contains(text, "selkie_lease_held") || time.Now().After(deadline) {
 			return text
