@@ -33,13 +33,18 @@ func (e Endpoint) ListenLasting(ctx context.Context, open func(context.Context) 
 }
 
 // Renew opens the socket again if its file is gone, and reports whether it has. Of several failures in a row, it
-// returns only the first.
+// returns only the first. A spare socket whose marker is gone too is opened only by the second call.
 func (l *Lasting) Renew(ctx context.Context) (isRenewed bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, err = os.Lstat(l.path)
-	if spare, isSpare := l.current.(*spareListener); err == nil && isSpare && !safefile.Exists(spare.marker) {
-		l.isOver = true
+	if spare, isSpare := l.current.(*spareListener); isSpare && !safefile.Exists(spare.marker) {
+		if err == nil {
+			l.isOver = true
+		} else if !spare.wasMissing {
+			spare.wasMissing = true // Another agent may have removed the file in order to take the path over.
+			return false, nil
+		}
 	}
 	if l.isOver || !errors.Is(err, fs.ErrNotExist) {
 		return false, nil

@@ -43,6 +43,7 @@ type spareListener struct {
 	net.Listener
 	marker, owner string
 	release       sync.Once
+	wasMissing    bool // [Lasting.Renew] has found neither the socket nor its marker.
 }
 
 // HoldsSpare reports whether a listener is a spare socket that no other agent has taken over.
