@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -178,7 +179,9 @@ func (c *cluster) orderedWrites() {
 		return
 	}
 	c.settle()
-	if loss := pick(c.rand, 0, 0.02, 0.05); loss > 0 && !c.isRelayed {
+	loss := pick(c.rand, 0, 0.02, 0.05)
+	isLossy := loss > 0 && !c.isRelayed
+	if isLossy {
 		c.disturb(true, "loss of %v", loss)
 		c.network.Change(func(n *simnet.Conditions) {
 			n.DatagramLoss = loss
@@ -189,7 +192,7 @@ func (c *cluster) orderedWrites() {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()
 	for _, reader := range c.running() {
-		go c.checkOrder(ctx, reader, series)
+		go c.checkOrder(ctx, reader, series, isLossy)
 	}
 	writer := c.anyProcess()
 	for i := range 20 {
@@ -199,10 +202,16 @@ func (c *cluster) orderedWrites() {
 	c.eventually(60, c.checkMaps)
 }
 
-// checkOrder fails the run if a reader has a key of a numbered series without the one before it.
-func (c *cluster) checkOrder(ctx context.Context, reader *process, series string) {
+// checkOrder fails the run if a reader has a key of a numbered series without the one before it. Loss can hold
+// a reader up for so long that it repairs its copy, for which no order is promised (rule W11).
+func (c *cluster) checkOrder(ctx context.Context, reader *process, series string, isLossy bool) {
 	m := reader.Map(plainMap)
+	lastWrite := time.Now()
 	for e := range m.Watch(ctx) {
+		if isLossy && time.Since(lastWrite) >= replica.Settled {
+			return
+		}
+		lastWrite = time.Now()
 		digits, isInSeries := strings.CutPrefix(e.Key, series)
 		number, _ := strconv.Atoi(digits)
 		if _, exists := m.Get(fmt.Sprint(series, number-1)); isInSeries && number > 0 && !exists {
