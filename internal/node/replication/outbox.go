@@ -255,7 +255,8 @@ func (o *outbox[T]) startAll() (count int) {
 		o.rewind()
 	}
 	for _, c := range o.cursors {
-		if !c.member.Active() || c.taken >= o.last() || !o.isDirect(c) {
+		goal := o.directGoal(c)
+		if !c.member.Active() || c.taken >= goal {
 			continue
 		}
 		switch {
@@ -267,7 +268,7 @@ func (o *outbox[T]) startAll() (count int) {
 		case o.mustRefuteFirst(c):
 			c.noteSilence()
 		default:
-			o.start(c)
+			o.start(c, goal)
 			count++
 		}
 	}

@@ -147,12 +147,16 @@ func (o *outbox[T]) rewind() {
 	o.work.Notify()
 }
 
-// isDirect reports whether a member that lacks items is to get them from us.
-func (o *outbox[T]) isDirect(c *cursor) bool {
+// directGoal returns the number of the last item that a member must get from us and not from the relays (rule R8).
+func (o *outbox[T]) directGoal(c *cursor) uint64 {
 	if o.relayed.view == nil || c.cannotRelay {
-		return true
+		return o.last()
 	}
-	return c.taken < max(o.relayed.judged, c.unrelayed, o.dropped)
+	goal := max(o.relayed.judged, c.unrelayed, o.dropped)
+	if c.taken < goal && !o.isTakenAnyTime {
+		return o.last() // The member refuses relayed items while it lacks an earlier one.
+	}
+	return goal
 }
 
 // mustRefuteFirst reports whether a member is a suspect in a large cluster. Such a member counts as silent without being called,
@@ -173,7 +177,7 @@ func (o *outbox[T]) sendFirstCopies() {
 			continue
 		}
 		if c.taken < o.hurried && c.sending == nil {
-			o.start(c)
+			o.start(c, o.last())
 		}
 		chosen = append(chosen, c)
 		if len(chosen) == firstCopies {

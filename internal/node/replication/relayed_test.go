@@ -106,3 +106,31 @@ func TestItemWithTheRelaysIsSafeOnlyOnceAMemberHasIt(t *testing.T) {
 		assert.Equal(t, "safe items afterwards", out.status().safe, 1)
 	})
 }
+
+// Rule R8. A burst begins with direct calls, so all members can lack its first items when the relays take the rest.
+func TestMemberThatLagsGetsWritesFromTheRelaysButBroadcastsDirectly(t *testing.T) {
+	const items, direct = 100, 5
+	for isMap, want := range map[bool]int{true: direct, false: items} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newRelayedPair(t)
+			sent := 0
+			o := &outbox[int]{
+				cluster:        p,
+				hasJoined:      func() bool { return true },
+				isTakenAnyTime: isMap,
+				items:          make([]item[int], items),
+				send: func(context.Context, swim.ID, batch[int]) (receipt, error) {
+					sent++
+					return receipt{taken: 1}, nil
+				},
+			}
+			o.mu.Lock()
+			o.follow(p.Members())
+			o.relayed = relayed{view: p.Tree(), judged: direct, sent: items}
+			o.startAll()
+			o.mu.Unlock()
+			synctest.Wait()
+			assert.Equal(t, "items that were sent directly", sent, want)
+		})
+	}
+}

@@ -19,11 +19,11 @@ type sending struct {
 	done   chan struct{} // done is closed when the latest goroutine has ended.
 }
 
-// start begins to send a member all items that it lacks at present. The mutex is held.
-func (o *outbox[T]) start(c *cursor) {
+// start begins to send a member the items that it lacks up to goal. The mutex is held.
+func (o *outbox[T]) start(c *cursor, goal uint64) {
 	c.sending = &sending{}
 	c.sending.ctx, c.sending.cancel = context.WithCancel(context.Background())
-	o.launch(c, func(context.Context, swim.ID) {})
+	o.launch(c, goal, func(context.Context, swim.ID) {})
 }
 
 // maySendAhead reports whether a member is to get new items although it has not confirmed the earlier ones. Waiting would
@@ -51,7 +51,7 @@ func (o *outbox[T]) startAhead(c *cursor) {
 	after := o.aheadStart(c)
 	b := batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch, isAhead: true}
 	earlier := c.sending.done
-	o.launch(c, func(ctx context.Context, to swim.ID) {
+	o.launch(c, o.last(), func(ctx context.Context, to swim.ID) {
 		ctx, cancel := context.WithTimeout(ctx, o.cluster.RetryAfter(to))
 		defer cancel()
 		r, err := o.send(ctx, to, b)
@@ -62,10 +62,9 @@ func (o *outbox[T]) startAhead(c *cursor) {
 	})
 }
 
-// launch starts a goroutine that calls first, and then sends the present items that the member lacks. The mutex is held.
-func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
+// launch starts a goroutine that calls first, and then sends the items that the member lacks up to goal. The mutex is held.
+func (o *outbox[T]) launch(c *cursor, goal uint64, first func(context.Context, swim.ID)) {
 	s, to := c.sending, c.member.ID
-	goal := o.last()
 	done := make(chan struct{})
 	s.goal = goal
 	s.done = done
