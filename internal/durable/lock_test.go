@@ -14,11 +14,14 @@ const lockVariable = "SELKIE_TEST_LOCK"
 
 func TestMain(m *testing.M) {
 	if path := os.Getenv(lockVariable); path != "" {
-		if _, err := Lock(path); err != nil {
+		held, err := Lock(path)
+		if err != nil {
 			os.Exit(1)
 		}
 		os.Stdout.WriteString("locked\n")
-		select {}
+		_, _ = os.Stdin.Read(make([]byte, 1)) // The runtime would end an empty select as a deadlock.
+		_ = held.Close()
+		return
 	}
 	os.Exit(m.Run())
 }
@@ -43,6 +46,9 @@ func TestLockIsForOne(t *testing.T) {
 	other.Env = append(os.Environ(), lockVariable+"="+path)
 	out, err := other.StdoutPipe()
 	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := other.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
 	if err := other.Start(); err != nil {
