@@ -136,7 +136,7 @@ func (r *replica) tick(view *roster.View) {
 	if r.raft.BasicStatus().RaftState == raft.StateFollower && slices.Equal(r.conf.Voters, []uint64{uint64(r.self.ID)}) {
 		_ = r.raft.Campaign() // A single voter need not wait for others.
 	}
-	if r.tie.tick(r.raft.BasicStatus()) {
+	if r.tie.tick(r.raft.BasicStatus(), len(r.conf.Voters)) {
 		_ = r.raft.Campaign()
 	}
 	r.checkLeadership()
