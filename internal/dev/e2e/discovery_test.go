@@ -60,6 +60,7 @@ func TestSilentSourcesDelayNobody(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // after the node was closed: the resolver gives up
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0))
+		synctest.Wait() // The cluster has to exist, because members that start together wait for all seeds (rule J3).
 		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds("otters.example:7946"), sources(silent, from("list", func() ([]string, error) {
 			return []string{"seals.example:7946", parttest.Addr(0)}, nil
 		})))
