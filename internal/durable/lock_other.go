@@ -9,3 +9,6 @@ import (
 
 // lock is not supported here.
 func lock(string) (io.Closer, error) { return nil, errors.ErrUnsupported }
+
+// LockInPlace fails, because this system cannot lock a directory.
+func LockInPlace(string) (io.Closer, error) { return nil, errors.ErrUnsupported }

@@ -17,6 +17,20 @@ func lock(path string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
+	return lockOpenFile(f)
+}
+
+// LockInPlace locks an existing directory without creating a file in it. It returns [ErrLocked] instead of waiting.
+func LockInPlace(dir string) (io.Closer, error) {
+	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return nil, err
+	}
+	return lockOpenFile(f)
+}
+
+// lockOpenFile closes the file if it cannot lock it.
+func lockOpenFile(f *os.File) (_ io.Closer, err error) {
 	err = syscall.EINTR
 	for errors.Is(err, syscall.EINTR) {
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"errors"
 	"io"
 	"os"
 	"syscall"
@@ -24,3 +25,6 @@ func lock(path string) (io.Closer, error) {
 	}
 	return os.NewFile(uintptr(h), path), nil
 }
+
+// LockInPlace fails, because this system cannot lock a directory.
+func LockInPlace(string) (io.Closer, error) { return nil, errors.ErrUnsupported }

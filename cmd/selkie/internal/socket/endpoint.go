@@ -125,6 +125,8 @@ func (e Endpoint) Listen(ctx context.Context) (net.Listener, error) {
 	if e.Network != "unix" {
 		return new(net.ListenConfig).Listen(ctx, e.Network, e.Addr)
 	}
+	unlock := e.lock()
+	defer unlock()
 	e.takeOverSpare()
 	return e.listenUnix(ctx)
 }
@@ -178,5 +180,8 @@ func (e Endpoint) clear() error {
 	if err == nil || errors.Is(err, os.ErrPermission) || ok && busy.Timeout() {
 		return fmt.Errorf("another agent listens at %v: choose another --admin", e)
 	}
-	return os.Remove(e.Addr)
+	if err := os.Remove(e.Addr); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil // The agent has just ended, and has removed the file itself.
 }

@@ -21,6 +21,8 @@ func (e Endpoint) IsSpare() bool { return safefile.Exists(e.spareMarker()) }
 
 // ListenSpare opens a Unix socket that a later call of [Endpoint.Listen] may take over.
 func (e Endpoint) ListenSpare(ctx context.Context) (net.Listener, error) {
+	unlock := e.lock()
+	defer unlock()
 	l, err := e.listenUnix(ctx)
 	if err != nil {
 		return nil, err
@@ -29,7 +31,7 @@ func (e Endpoint) ListenSpare(ctx context.Context) (net.Listener, error) {
 	if err := os.WriteFile(e.spareMarker(), []byte(owner), 0o600); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return &spareListener{Listener: l, marker: e.spareMarker(), owner: owner}, nil
+	return &spareListener{Listener: l, endpoint: e, marker: e.spareMarker(), owner: owner}, nil
 }
 
 // takeOverSpare removes the socket if it is marked as spare.
@@ -41,6 +43,7 @@ func (e Endpoint) takeOverSpare() {
 
 type spareListener struct {
 	net.Listener
+	endpoint      Endpoint
 	marker, owner string
 	release       sync.Once
 	wasMissing    bool // [Lasting.Renew] has found neither the socket nor its marker.
@@ -61,6 +64,8 @@ func HoldsSpare(l net.Listener) bool {
 
 // Close leaves the path alone if it belongs to another agent by now.
 func (l *spareListener) Close() error {
+	unlock := l.endpoint.lock()
+	defer unlock()
 	l.release.Do(func() {
 		isOurs := HoldsSpare(l) && os.Remove(l.marker) == nil
 		if unix, ok := l.Listener.(*net.UnixListener); ok {
