@@ -201,7 +201,13 @@ func TestAReleaseWithoutTheSecretReportsAnEvictionThatIsLost(t *testing.T) {
 		d := w.named("d").group
 		_, err := d.TryAcquireFor(t.Context(), "job", WithSecret("one", "secret"), 30*time.Second)
 		assert.Must(t, err)
-		time.AfterFunc(time.Second, func() { w.named("a").kill(); w.named("b").kill() })
+		killed := make(chan struct{})
+		defer func() { <-killed }()
+		time.AfterFunc(time.Second, func() {
+			defer close(killed)
+			w.named("a").kill()
+			w.named("b").kill()
+		})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		assert.WantError(t, "Release", d.Release(ctx, "job", "one"), ErrUnavailable)
