@@ -87,3 +87,19 @@ func TestDismissedMemberIsBackWithoutARefutation(t *testing.T) {
 		})
 	}
 }
+
+// Rule 13.3.
+func TestGuardAcceptsADismissalAndTheReturn(t *testing.T) {
+	for _, hasLeft := range []bool{false, true} {
+		g := newGuarded(t, Config{})
+		g.Doubt(g.rt)
+		g.fine()
+		equal(t, "b is dismissed", g.Dismiss(who{"b", 1}, hasLeft, g.rt), true)
+		g.fine()
+		if err := g.handle("b", gossip); err != nil {
+			t.Fatal(err)
+		}
+		g.fine()
+		equal(t, "active members", g.NumActive(), 3)
+	}
+}

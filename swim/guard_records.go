@@ -33,6 +33,7 @@ const seenFlags = isKnown | inActive | inLost | isUnconfirmed
 func (s *shadow[ID]) known() bool       { return s.flags&isKnown != 0 }
 func (s *shadow[ID]) active() bool      { return s.flags&inActive != 0 }
 func (s *shadow[ID]) unconfirmed() bool { return s.flags&isUnconfirmed != 0 }
+func (s *shadow[ID]) dismissed() bool   { return s.flags&isDoubted != 0 && s.is.state == Down }
 
 // shadow returns the shadow of a slot.
 func (g *Guard[ID, Addr]) shadow(slot uint32) *shadow[ID] {
@@ -197,6 +198,8 @@ func (g *Guard[ID, Addr]) checkSuccession(before, after *shadow[ID]) {
 	earlier := record[ID]{inc: was.inc, state: was.state}
 	order := earlier.compare(is.inc, is.state, g.core.limits.Terse)
 	switch {
+	case before.dismissed() && is.state.Active() && is.inc >= was.inc && is.meta >= was.meta:
+		// A dismissed member returns without a refutation (rule 13.3).
 	case was.state == Left && is.state != Left,
 		was.state == Down && is.state.Active() && (is.inc <= was.inc || g.core.limits.Terse):
 		g.violated("S2", "%v came back from %v %d as %v %d", is.id, was.state, was.inc, is.state, is.inc)
@@ -230,6 +233,9 @@ func (g *Guard[ID, Addr]) checkSuspicion(slot uint32, before, after *shadow[ID])
 	down := is.state == Down || after.unconfirmed()
 	if !before.active() || !down || c.limits.Anonymous {
 		return
+	}
+	if after.dismissed() && !g.input.fired && !g.input.packet {
+		return // The owner may dismiss a doubted member at any time (rule 13.3).
 	}
 	if was.id != is.id && g.input.leaves > 0 && g.touches(slot) > 1 {
 		return // it left, and the same packet names a later life
