@@ -38,7 +38,7 @@ func (l *Lasting) Renew(ctx context.Context) (isRenewed bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, err = os.Lstat(l.path)
-	if spare, isSpare := l.current.(*spareListener); isSpare && !safefile.Exists(spare.marker) {
+	if spare, isSpare := l.current.(*spareListener); isSpare && !safefile.Exists(spare.endpoint.spareMarker()) {
 		if err == nil {
 			l.isOver = true
 		} else if !spare.wasMissing {

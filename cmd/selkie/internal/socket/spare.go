@@ -31,7 +31,7 @@ func (e Endpoint) ListenSpare(ctx context.Context) (net.Listener, error) {
 	if err := os.WriteFile(e.spareMarker(), []byte(owner), 0o600); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return &spareListener{Listener: l, endpoint: e, marker: e.spareMarker(), owner: owner}, nil
+	return &spareListener{Listener: l, endpoint: e, owner: owner}, nil
 }
 
 // takeOverSpare removes the socket if it is marked as spare.
@@ -43,10 +43,10 @@ func (e Endpoint) takeOverSpare() {
 
 type spareListener struct {
 	net.Listener
-	endpoint      Endpoint
-	marker, owner string
-	release       sync.Once
-	wasMissing    bool // [Lasting.Renew] has found neither the socket nor its marker.
+	endpoint   Endpoint
+	owner      string
+	release    sync.Once
+	wasMissing bool // [Lasting.Renew] has found neither the socket nor its marker.
 }
 
 // HoldsSpare reports whether a listener is a spare socket that no other agent has taken over.
@@ -58,7 +58,7 @@ func HoldsSpare(l net.Listener) bool {
 	if !ok {
 		return false
 	}
-	owner, err := os.ReadFile(spare.marker)
+	owner, err := os.ReadFile(spare.endpoint.spareMarker())
 	return err == nil && string(owner) == spare.owner
 }
 
@@ -67,7 +67,7 @@ func (l *spareListener) Close() error {
 	unlock := l.endpoint.lock()
 	defer unlock()
 	l.release.Do(func() {
-		isOurs := HoldsSpare(l) && os.Remove(l.marker) == nil
+		isOurs := HoldsSpare(l) && os.Remove(l.endpoint.spareMarker()) == nil
 		if unix, ok := l.Listener.(*net.UnixListener); ok {
 			unix.SetUnlinkOnClose(isOurs)
 		}
