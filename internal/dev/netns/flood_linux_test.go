@@ -45,7 +45,7 @@ func TestFloodWithoutTheKeyHarmsNobody(t *testing.T) { // not parallel: it takes
 	victim := c.start(target)
 	c.awaitOneView(healing)
 	f.now = tap.record(t, 60)
-	rest := victim.report()
+	rest := victim.reportAtRest()
 	restMemory := victim.memory()
 	t.Logf("at rest the victim has %.1f MiB and %d goroutines", restMemory/(1<<20), rest.Goroutines)
 
@@ -107,6 +107,25 @@ func TestFloodWithoutTheKeyHarmsNobody(t *testing.T) { // not parallel: it takes
 	// The first process of the victim was really killed, and a busy machine may take longer than the grace to restart it.
 	c.wantNoDowns(func(s sighting) bool { return about(target)(s) && s.Time.Before(began) })
 	c.summary()
+}
+
+// reportAtRest returns a report once the member has idle streams with both of its neighbours on the ring. These may open
+// after the views agree, and their goroutines stay.
+func (l *life) reportAtRest() *Report {
+	t := l.cluster.t
+	t.Helper()
+	began := time.Now()
+	for {
+		report := l.report()
+		if report.IdleStreams == 2 {
+			t.Logf("%-50s after %6.2f s", "both idle streams open", time.Since(began).Seconds())
+			return report
+		}
+		if time.Since(began) > healing {
+			t.Fatalf("member %d has %d idle streams after %v, want 2", l.index, report.IdleStreams, healing)
+		}
+		endure(period)
+	}
 }
 
 var resident = regexp.MustCompile(`VmRSS:\s+(\d+) kB`)

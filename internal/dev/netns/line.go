@@ -47,6 +47,9 @@ type Report struct {
 	Failed     int
 	Goroutines int
 	Memory     int // bytes of heap and stacks
+
+	// IdleStreams counts the open streams of rule 11.1, incoming and outgoing.
+	IdleStreams int
 }
 
 // LineOf converts an event to a line.

@@ -6,9 +6,10 @@ import (
 	"log/slog"
 	"net/netip"
 	"os"
-	"runtime"
+	"runtime/pprof"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -84,7 +85,8 @@ func serve(node *selkie.Node) {
 	for command, text := range Commands() {
 		switch command {
 		case ReportCommand:
-			r := &Report{Stats: node.Stats(), IsReady: node.Ready() == nil, Goroutines: runtime.NumGoroutine()}
+			r := &Report{Stats: node.Stats(), IsReady: node.Ready() == nil}
+			r.Goroutines, r.IdleStreams = countGoroutines()
 			r.Answered, r.Failed = int(requests.answered.Load()), int(requests.failed.Load())
 			for m := range node.Members() {
 				r.Members = append(r.Members, MemberOf(m))
@@ -106,6 +108,19 @@ func serve(node *selkie.Node) {
 			}
 		}
 	}
+}
+
+// countGoroutines counts all goroutines and those that read an idle stream, both at the same instant.
+func countGoroutines() (all, idleStreams int) {
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // Writes to a strings.Builder never fail.
+	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
+		all++
+		if strings.Contains(stack, "link.(*Held).Read(") {
+			idleStreams++
+		}
+	}
+	return all, idleStreams
 }
 
 // A requester makes requests, and counts their results.
