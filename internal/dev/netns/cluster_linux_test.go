@@ -99,7 +99,8 @@ func (c *cluster) end() {
 		return
 	}
 	for _, l := range c.lives {
-		c.t.Logf("member %d, process %d, said:\n%s", l.index, l.process.PID(), l.logs.String())
+		// Unlike Logf, Output adds no file name, so .ci/real does not take these logs for the test's last messages.
+		_, _ = fmt.Fprintf(c.t.Output(), "member %d, process %d, said:\n%s", l.index, l.process.PID(), l.logs.String())
 	}
 }
 
