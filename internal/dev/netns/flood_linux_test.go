@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 )
 
 // What somebody in the network can do who has no key, but can send whatever they
@@ -112,20 +114,16 @@ func TestFloodWithoutTheKeyHarmsNobody(t *testing.T) { // not parallel: it takes
 // reportAtRest returns a report once the member has idle streams with both of its neighbours on the ring. These may open
 // after the views agree, and their goroutines stay.
 func (l *life) reportAtRest() *Report {
-	t := l.cluster.t
-	t.Helper()
-	began := time.Now()
-	for {
-		report := l.report()
-		if report.IdleStreams == 2 {
-			t.Logf("%-50s after %6.2f s", "both idle streams open", time.Since(began).Seconds())
-			return report
+	l.cluster.t.Helper()
+	var report *Report
+	agenttest.Eventually(l.cluster.t, healing, func() error {
+		report = l.report()
+		if report.IdleStreams != 2 {
+			return fmt.Errorf("member %d has %d idle streams, want 2", l.index, report.IdleStreams)
 		}
-		if time.Since(began) > healing {
-			t.Fatalf("member %d has %d idle streams after %v, want 2", l.index, report.IdleStreams, healing)
-		}
-		endure(period)
-	}
+		return nil
+	})
+	return report
 }
 
 var resident = regexp.MustCompile(`VmRSS:\s+(\d+) kB`)

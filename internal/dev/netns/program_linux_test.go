@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"os"
-	"runtime/pprof"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -112,15 +112,13 @@ func serve(node *selkie.Node) {
 
 // countGoroutines counts all goroutines and those that read an idle stream, both at the same instant.
 func countGoroutines() (all, idleStreams int) {
-	var stacks strings.Builder
-	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // Writes to a strings.Builder never fail.
-	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
-		all++
+	stacks := nodetest.Goroutines()
+	for _, stack := range stacks {
 		if strings.Contains(stack, "link.(*Held).Read(") {
 			idleStreams++
 		}
 	}
-	return all, idleStreams
+	return len(stacks), idleStreams
 }
 
 // A requester makes requests, and counts their results.

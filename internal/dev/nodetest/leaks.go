@@ -14,7 +14,7 @@ import (
 // Main runs the tests of a package and exits. They fail if one of them leaves a goroutine behind.
 func Main(m *testing.M) {
 	CollectRarely()
-	before := goroutines()
+	before := Goroutines()
 	code := m.Run()
 	if left := leftBehind(before); left != "" && code == 0 {
 		fmt.Fprintf(os.Stderr, "goroutines left behind:\n\n%s\n", left)
@@ -37,7 +37,7 @@ func CollectRarely() {
 func leftBehind(before map[string]string) string {
 	for deadline := time.Now().Add(time.Minute); ; runtime.Gosched() {
 		var left strings.Builder
-		for id, stack := range goroutines() {
+		for id, stack := range Goroutines() {
 			if _, ok := before[id]; !ok {
 				left.WriteString(stack + "\n\n")
 			}
@@ -48,10 +48,10 @@ func leftBehind(before map[string]string) string {
 	}
 }
 
-// goroutines returns the stacks of all goroutines by the id that each begins
+// Goroutines returns the stacks of all goroutines by the id that each begins
 // with, but for the one that the fuzzer of the testing package leaves behind to
 // wait for signals.
-func goroutines() map[string]string {
+func Goroutines() map[string]string {
 	all := make([]byte, 1<<20)
 	all = all[:runtime.Stack(all, true)]
 	stacks := make(map[string]string)
