@@ -47,8 +47,8 @@ func TestFloodWithoutTheKeyHarmsNobody(t *testing.T) { // not parallel: it takes
 	victim := c.start(target)
 	c.awaitOneView(healing)
 	f.now = tap.record(t, 60)
+	restMemory := victim.memory() // This comes first, because each report allocates a megabyte.
 	rest := victim.reportAtRest()
-	restMemory := victim.memory()
 	t.Logf("at rest the victim has %.1f MiB and %d goroutines", restMemory/(1<<20), rest.Goroutines)
 
 	own := fmt.Sprintf("{ %v, %s }", Host(size), Hosts(strangersAt, strangersAt+strangers))
