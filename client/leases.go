@@ -105,6 +105,9 @@ type Claim struct {
 	Services []selkie.Service
 	// TTL is how long the lease outlives its holder, from 3 to 30 s. If zero, the agent's setting applies.
 	TTL time.Duration
+	// Graceful says that the holder obeys [Grant.GiveWay], so a drain need not evict it. An agent or a
+	// Raft leader of release 0.6 still does.
+	Graceful bool
 }
 
 // A Grant is the answer to [Client.AcquireLease].
@@ -113,6 +116,9 @@ type Grant struct {
 	Token uint64
 	// ValidFor is measured from the start of the call, so read the clock before calling. After a wait it may have elapsed.
 	ValidFor time.Duration
+	// GiveWay says that a [Claim.Graceful] holder is drained, and that a contender is waiting. The
+	// holder should stop its work, keep renewing meanwhile, and then release the lease.
+	GiveWay bool
 }
 
 // Leader returns the voters and the holders of leases. A missing majority is not an error: the result then has
@@ -158,6 +164,7 @@ func (c *Client) AcquireClaim(ctx context.Context, claim Claim, wait time.Durati
 	}
 	req := api.AcquireRequest{Holder: claim.Holder, Secret: claim.Secret, Wait: wait != 0, TimeoutSeconds: wait.Seconds()}
 	req.TTLSeconds = claim.TTL.Seconds()
+	req.Graceful = claim.Graceful
 	req.Services = make(map[string]string, len(claim.Services))
 	for _, s := range claim.Services {
 		if _, isTaken := req.Services[s.Name]; isTaken {
@@ -166,13 +173,23 @@ func (c *Client) AcquireClaim(ctx context.Context, claim Claim, wait time.Durati
 		req.Services[s.Name] = servicetag.Format(s.Addr, "")
 	}
 	granted, err := post[api.Granted](ctx, c, leasePath(claim.Lease), req)
+	if req.Graceful && isUnknownField(err, "graceful") {
+		req.Graceful = false
+		granted, err = post[api.Granted](ctx, c, leasePath(claim.Lease), req)
+	}
 	switch {
 	case err != nil:
 		return Grant{}, err
 	case granted.Token == 0 || granted.ValidSeconds <= 0:
 		return Grant{}, errors.New("client: invalid answer: it grants no lease")
 	}
-	return Grant{Token: granted.Token, ValidFor: duration(granted.ValidSeconds)}, nil
+	return Grant{Token: granted.Token, ValidFor: duration(granted.ValidSeconds), GiveWay: granted.GiveWay}, nil
+}
+
+// isUnknownField reports whether an agent has refused a request because it is too old for a field.
+func isUnknownField(err error, field string) bool {
+	refusal, isRefusal := errors.AsType[*Error](err)
+	return isRefusal && refusal.Status == http.StatusBadRequest && strings.Contains(err.Error(), field+" is not known")
 }
 
 // ReleaseLease releases a lease, so that the next holder need not wait until it expires. It also succeeds if the

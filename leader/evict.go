@@ -42,13 +42,27 @@ func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 // suits a holder that should stop, but only once another can take over. Repeat it with each renewal, because a contender may come
 // later. The errors are the same as for [Group.Evict].
 func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
+	_, err := g.offer(ctx, wire.Request{Op: wire.OpYield, Lease: name, Token: token})
+	return err
+}
+
+// OfferToYield is like [Group.Yield], but reports that a contender is waiting instead of evicting
+// the holder. The holder can then keep renewing while it shuts down. Repeat the call with each
+// renewal, because it reports the contenders that have reacted to an earlier call.
+//
+// If Raft's leader is of release 0.6, the holder is evicted as by Yield.
+func (g *Group) OfferToYield(ctx context.Context, name string, token uint64) (isWanted bool, err error) {
+	return g.offer(ctx, wire.Request{Op: wire.OpYield, Lease: name, Token: token, Graceful: true})
+}
+
+func (g *Group) offer(ctx context.Context, r wire.Request) (isWanted bool, err error) {
 	ctx, exit, err := g.enter(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer exit()
-	_, err = g.client.ask(ctx, wire.Request{Op: wire.OpYield, Lease: name, Token: token})
-	return err
+	a, err := g.client.ask(ctx, r)
+	return a.Wanted, err
 }
 
 // evict asks each leader to refuse the renewals of a holder, until its lease has ended. The request names the token, so a

@@ -41,6 +41,9 @@ If the lease cannot be renewed, the command's process group gets SIGTERM, and SI
 tenth of the TTL later, before anybody else can get the lease. The command is also killed if
 this process is killed or stays suspended.
 
+With --service, a drain of the agent or the service moves the lease to a waiting standby. The
+command gets SIGTERM, and keeps the lease while it shuts down, for at most 90 seconds.
+
 To run a cron job on one of several machines, give each the same line with --try, and a --hold
 that is longer than their clocks differ and shorter than the job's interval.
 
@@ -74,6 +77,7 @@ It is 75 if the lease was lost, and 126 or 127 if the command cannot be run or f
 			}
 			// The secret is part of the holder, and not a field of its own, so that an agent of release 0.4 passes it on.
 			claim := client.Claim{Lease: args[0], Holder: leader.WithSecret(newHolder(), rand.Text()), Services: offered, TTL: ttl}
+			claim.Graceful = lead.CanAskToStop && len(offered) > 0
 			return lead.Run(c.Context(), &agentLease{app: a, claim: claim}, args[1:], options, a.say)
 		},
 	}

@@ -35,6 +35,7 @@ type AcquireRequest struct {
 	Wait           bool              `json:"wait,omitempty"`
 	TimeoutSeconds float64           `json:"timeout_seconds,omitempty"` // The timeout limits the wait.
 	TTLSeconds     float64           `json:"ttl_seconds,omitempty"`     // Zero stands for the agent's TTL.
+	Graceful       bool              `json:"graceful,omitempty"`        // The holder obeys [Granted].GiveWay.
 }
 
 // The TTL of a lease must be within these limits.
@@ -47,6 +48,8 @@ const (
 type Granted struct {
 	Token        uint64  `json:"token"`
 	ValidSeconds float64 `json:"valid_seconds"` // The time counts from when the client sent the request.
+	// GiveWay asks a graceful holder to stop its work and then release the lease.
+	GiveWay bool `json:"give_way,omitempty"`
 }
 
 // A ReleaseRequest releases a lease.

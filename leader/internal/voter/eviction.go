@@ -1,8 +1,6 @@
 package voter
 
 import (
-	"time"
-
 	"github.com/selkie-go/selkie/leader/internal/table"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
@@ -18,18 +16,6 @@ func (s *service) evict(lease string, token uint64) {
 	}
 	s.evicted[token] = true
 	s.log.Info("a holder is evicted", "lease", lease, "holder", holder.Name, "member", holder.Member, "token", token)
-}
-
-// yieldTime is how long after an OpYield a waiting contender may evict the holder.
-const yieldTime = time.Second
-
-// yield lets the next waiting contender evict a holder. Known contenders must ask again, because they may have died.
-func (s *service) yield(r request) {
-	if r.Token != 0 && s.table.Describe(r.Lease).Token == r.Token && !s.evicted[r.Token] {
-		s.yielded[r.Token] = time.Now()
-		s.watchers.wake(r.Lease)
-	}
-	r.reply(wire.Reply{Outcome: wire.OK})
 }
 
 // evictedHolder returns the holder of a lease if it is being evicted, and otherwise zero.

@@ -32,8 +32,8 @@ type service struct {
 	watchers *watchers
 	feed     feed
 	history  *history
-	evicted  map[uint64]bool      // evicted has the tokens in the table that are no longer renewed.
-	yielded  map[uint64]time.Time // yielded is when the holder of each token last offered to give way.
+	evicted  map[uint64]bool  // evicted has the tokens in the table that are no longer renewed.
+	offers   map[uint64]offer // offers has the latest offer to give way of each token in the table.
 	memory   *memory
 
 	// These record what is in the log but not yet applied, so that a slow majority does not cause further entries.
@@ -49,7 +49,7 @@ func newService(node *raft.RawNode, t *table.Table, g *gate, w *watchers, cfg Co
 	return &service{
 		raft: node, table: t, gate: g, wall: cfg.Wall, log: cfg.Logger, watchers: w, history: newHistory(g.now()),
 		pending: map[uint64]request{}, granting: map[string]table.Command{}, expiring: map[string]bool{}, evicted: map[uint64]bool{},
-		releasing: map[claim]int{}, yielded: map[uint64]time.Time{}, memory: newMemory(t, cfg),
+		releasing: map[claim]int{}, offers: map[uint64]offer{}, memory: newMemory(t, cfg),
 	}
 }
 
@@ -97,8 +97,8 @@ func (s *service) acquire(r request) {
 	switch evicted := s.evictedHolder(r.Lease); {
 	case refusal.Outcome == wire.Held:
 		refusal.Holder = s.table.Describe(r.Lease)
-		if r.Watch && time.Since(s.yielded[refusal.Holder.Token]) < yieldTime {
-			s.evict(r.Lease, refusal.Holder.Token)
+		if r.Watch {
+			s.acceptOffer(r.Lease, refusal.Holder.Token)
 		}
 	case isGranting && granted.Holder != r.Holder:
 		refusal.Outcome = wire.Held
@@ -162,7 +162,7 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 	}
 	if after.Token != before.Token {
 		delete(s.evicted, before.Token)
-		delete(s.yielded, before.Token)
+		delete(s.offers, before.Token)
 		s.memory.forget(before.Token)
 		s.history.record(before, after, c.Op == table.OpExpire, s.gate.now())
 	}

@@ -65,6 +65,9 @@ type Request struct {
 	Watch  bool     `json:"watch,omitzero"`
 	Token  uint64   `json:"token,omitzero"`
 	Tokens []uint64 `json:"tokens,omitzero"`
+	// Graceful makes OpYield report a contender instead of evicting the holder. A leader of release
+	// 0.6 ignores it.
+	Graceful bool `json:"graceful,omitzero"`
 
 	Twin    VoterID `json:"twin,omitzero"` // Twin is the sender's identity, if the receiver seems to have the same.
 	Charter Charter `json:"charter,omitzero"`
@@ -166,6 +169,8 @@ type Reply struct {
 	Holder Holder `json:"holder,omitzero"`
 	// Evicted are the sender's tokens that were refused because of an eviction. With OpRenew, they are also in Lost.
 	Evicted []uint64 `json:"evicted,omitzero"`
+	// Wanted answers a graceful OpYield. It says that a contender waits for the lease.
+	Wanted bool `json:"wanted,omitzero"`
 }
 
 // A Status is the leader's answer to OpStatus.

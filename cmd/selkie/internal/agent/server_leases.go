@@ -109,11 +109,12 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 	} else {
 		grant, err = l.try(ctx, c)
 	}
+	granted := api.Granted{Token: grant.Token, ValidSeconds: grant.ValidFor.Seconds()}
 	switch {
 	case err == nil:
 		l.local.grant(name, c.holder, grant, c.services)
 		if l.isDrained(c) {
-			l.giveWay(ctx, name, grant)
+			granted.GiveWay = l.giveWay(ctx, name, grant, req.Graceful)
 		}
 	case errors.Is(err, leader.ErrEvicted):
 		l.local.end(name, c.holder, evicted)
@@ -121,7 +122,7 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 		l.local.end(name, c.holder, regranted)
 		err = heldBy(grant.HeldBy)
 	}
-	return api.Granted{Token: grant.Token, ValidSeconds: grant.ValidFor.Seconds()}, leaseError(err)
+	return granted, leaseError(err)
 }
 
 func (l *leaseRoutes) try(ctx context.Context, c leaseClaim) (leader.Grant, error) {

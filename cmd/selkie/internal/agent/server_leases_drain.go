@@ -60,9 +60,15 @@ func (l *leaseRoutes) awaitDrained(ctx context.Context, c leaseClaim, want bool)
 	return true
 }
 
-// giveWay has a drained holder evicted if a standby is waiting. After an error, the next renewal tries again.
-func (l *leaseRoutes) giveWay(ctx context.Context, lease string, grant leader.Grant) {
+// giveWay offers the lease of a drained holder to the standbys. If one is waiting, a graceful holder
+// must stop by itself, and any other is evicted. After an error, the next renewal tries again.
+func (l *leaseRoutes) giveWay(ctx context.Context, lease string, grant leader.Grant, isGraceful bool) (mustStop bool) {
 	ctx, cancel := within(ctx, grant.ValidFor/8)
 	defer cancel()
-	_ = l.group.Yield(ctx, lease, grant.Token)
+	if !isGraceful {
+		_ = l.group.Yield(ctx, lease, grant.Token)
+		return false
+	}
+	isWanted, _ := l.group.OfferToYield(ctx, lease, grant.Token)
+	return isWanted
 }

@@ -169,3 +169,37 @@ func TestClaimHasItsOwnTTL(t *testing.T) {
 		}
 	})
 }
+
+func TestGracefulHolderIsAskedToGiveWayAndKeepsItsLeaseMeanwhile(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		a, b := rigs[0], rigs[1]
+		awaitGrants(t, a)
+		claim := client.Claim{Lease: "db", Holder: "a", Services: []selkie.Service{primary}, Graceful: true}
+		renew := func(times int) (isAsked bool) {
+			for range times {
+				grant, err := a.api.AcquireClaim(t.Context(), claim, 0)
+				assert.Must(t, err)
+				isAsked = isAsked || grant.GiveWay
+				time.Sleep(500 * time.Millisecond)
+			}
+			return isAsked
+		}
+		renew(1)
+		assert.Must(t, a.announcer.drain("db", ""))
+		assert.Equal(t, "the holder is asked without a standby", renew(20), false)
+
+		a.announcer.resume("db")
+		renew(3)
+		standby := contend(t, b, primary)
+		assert.Equal(t, "the holder is asked without a drain", renew(20), false)
+
+		assert.Must(t, a.announcer.drain("db", ""))
+		assert.Equal(t, "the holder is asked at its second renewal", renew(2), true)
+		renew(200)
+		assert.Equal(t, "the standby holds the lease beside the holder", standby.holds.Load(), false)
+
+		assert.Must(t, a.api.ReleaseClaim(t.Context(), claim))
+		time.Sleep(100 * time.Millisecond)
+		assert.Equal(t, "the standby holds the lease after the release", standby.holds.Load(), true)
+	})
+}

@@ -41,6 +41,8 @@ type grant struct {
 	Deadline deadline
 	// Step is a tenth of the TTL: the time between renewals, and between SIGTERM and the deadline.
 	Step time.Duration
+	// GiveWay asks the command to stop, although the lease is still renewed.
+	GiveWay bool `json:",omitempty"`
 }
 
 // left returns the time until the command must be told to stop.

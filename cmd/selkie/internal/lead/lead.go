@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -24,6 +25,9 @@ const TokenVariable = "SELKIE_LEASE_TOKEN"
 
 // WatchdogCommand is the hidden command of this program that must call [Watchdog].
 const WatchdogCommand = "lead-watchdog"
+
+// CanAskToStop says whether this system has a signal that asks a command to stop.
+const CanAskToStop = runtime.GOOS != "windows"
 
 // Options say how long Run waits for a lease and holds it. The zero value waits without a limit.
 type Options struct {

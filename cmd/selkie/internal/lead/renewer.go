@@ -16,7 +16,14 @@ type renewer struct {
 	lost    error        // why the lease is lost for good
 	taken   bool         // it was lost before its deadline, so the watchdog may not have known
 	killed  bool
+	asked   time.Time // when a drain first asked the command to stop, or zero
 }
+
+// stopTime is how long a command keeps its lease after a drain has asked it to stop. It is the
+// default of systemd for stopping a service.
+const stopTime = 90 * time.Second
+
+var errDrained = errors.New("this agent or the service is drained, and a standby is waiting")
 
 // A renewal is the answer to a request.
 type renewal struct {
@@ -80,7 +87,13 @@ func (r *renewer) accept(answer renewal) {
 		r.lost = fmt.Errorf("its token has changed from %d to %d", r.grant.Token, answer.grant.Token)
 		r.taken = true
 		r.kill()
+	case !r.asked.IsZero() && time.Since(r.asked) >= stopTime: // The command has until its deadline.
+		r.lost = fmt.Errorf("%w, but the command has not ended within %.0f seconds", errDrained, stopTime.Seconds())
+		r.dog.send(order{Stop: true})
 	default:
+		if answer.grant.GiveWay && r.asked.IsZero() {
+			r.asked = time.Now()
+		}
 		r.grant = answer.grant
 		r.dog.send(order{Grant: &answer.grant})
 	}
@@ -111,6 +124,8 @@ func (r *renewer) loss(end outcome) error {
 		return nil
 	case r.lost != nil:
 		return r.lost
+	case !r.asked.IsZero():
+		return errDrained
 	}
 	return r.whyLate()
 }

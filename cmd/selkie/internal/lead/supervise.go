@@ -23,7 +23,7 @@ type outcome struct {
 	Status      int    // as a shell would report it
 	Interrupted bool   // it was killed by SIGINT
 	HadTerminal bool   // it was in the foreground, so only it has seen Ctrl-C
-	Stopped     bool   // the lease ended before the command did
+	Stopped     bool   // the lease ended before the command did, or a drain has ended the command
 	CutShort    bool   // processes that it left behind were ended before they had finished
 	Failure     string // why it could not be run or watched
 	Survivors   string // why processes may be left
@@ -80,6 +80,7 @@ type supervisor struct {
 	family
 	grant      grant
 	expired    bool      // the processes were told to stop, so no renewal counts any more
+	givesWay   bool      // a drain has asked the command to end
 	isStopping bool      // a signal has asked the command to end, so what it leaves behind need not finish
 	exitedAt   time.Time // of the command itself
 	end        outcome
@@ -98,8 +99,8 @@ func (s *supervisor) watch(orders <-chan order) bool {
 			s.obey(o)
 		case end := <-s.exited():
 			s.checkTime()
-			end.Stopped = s.expired
-			s.isStopping = s.isStopping || end.Interrupted
+			end.Stopped = s.expired || s.givesWay
+			s.isStopping = s.isStopping || end.Interrupted || s.givesWay
 			s.end, s.exitedAt, gone = end, time.Now(), s.gone()
 		case <-gone:
 			return true
@@ -135,6 +136,10 @@ func (s *supervisor) obey(o order) {
 		s.expire()
 	case o.Grant != nil && !s.expired:
 		s.grant = *o.Grant
+		if s.grant.GiveWay && !s.givesWay && s.exitedAt.IsZero() {
+			s.givesWay = true
+			s.terminate()
+		}
 	case o.Signal != 0 && s.grant.Deadline.left() > 0:
 		s.isStopping = s.isStopping || o.Signal == syscall.SIGTERM || o.Signal == syscall.SIGQUIT
 		s.signal(o.Signal)

@@ -51,7 +51,7 @@ type tenure struct {
 func (t *tenure) request(ctx context.Context) (grant, error) {
 	sent := time.Now()
 	g, err := t.lease.Acquire(ctx, 0)
-	return grant{Token: g.Token, Deadline: deadlineAt(sent.Add(g.ValidFor)), Step: g.ValidFor / 8}, err
+	return grant{Token: g.Token, Deadline: deadlineAt(sent.Add(g.ValidFor)), Step: g.ValidFor / 8, GiveWay: g.GiveWay}, err
 }
 
 // A watcher is the client's view of the watchdog.

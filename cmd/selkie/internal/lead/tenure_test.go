@@ -21,6 +21,7 @@ import (
 
 var (
 	granted     = client.Grant{Token: 7, ValidFor: 4 * time.Second}
+	giveWay     = client.Grant{Token: 7, ValidFor: 4 * time.Second, GiveWay: true}
 	errHeld     = &Refusal{Held: true, Reason: "b holds it"}
 	errMajority = &Refusal{Reason: "no majority"}
 )
@@ -210,6 +211,18 @@ func TestCommandRunsExactlyAsLongAsItsLeaseAllows(t *testing.T) {
 			scene:  &scene{agent: between(time.Second, time.Hour, client.Grant{}, &Refusal{Evicted: true, Reason: "evicted"})},
 			events: "0s start 7, 1s term, 4.5s kill, 4.5s release", code: exit.LeaseLost, err: "evicted", requests: 3,
 		},
+		"a drained command keeps its lease while it shuts down": {
+			scene:  &scene{runs: 30250 * ms, agent: between(time.Second, time.Hour, giveWay, nil)},
+			events: "0s start 7, 1s term, 30.25s release", code: exit.LeaseLost, err: "is drained", requests: 61,
+		},
+		"a drained command is killed in the end, even if the drain is over": {
+			scene:  &scene{agent: between(time.Second, 2*time.Second, giveWay, nil)},
+			events: "0s start 7, 1s term, 1m34.5s kill, 1m34.5s release", code: exit.LeaseLost, err: "within 90 seconds", requests: 183,
+		},
+		"a drain after the end of the command keeps its exit code": {
+			scene:  &scene{runs: 200 * ms, leftover: true, agent: between(time.Second, time.Hour, giveWay, nil)},
+			events: "0s start 7, 5.2s term, 10.2s kill, 10.2s release", requests: 21,
+		},
 		"the lease is held for the minimum time": {
 			scene:  &scene{runs: 200 * ms, status: 3, options: Options{Hold: 10250 * ms}},
 			events: "0s start 7, 10.25s release", code: 3, requests: 21,
@@ -384,7 +397,7 @@ func TestWatchdogNeedsNoClientToStopTheCommand(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &scene{began: time.Now(), exit: make(chan outcome, 1), empty: make(chan struct{})}
-				text, err := json.Marshal(order{Grant: &grant{7, deadlineAt(time.Now().Add(granted.ValidFor)), granted.ValidFor / 8}})
+				text, err := json.Marshal(order{Grant: &grant{Token: 7, Deadline: deadlineAt(time.Now().Add(granted.ValidFor)), Step: granted.ValidFor / 8}})
 				assert.Must(t, err)
 				time.Sleep(c.delay)
 				var first order
