@@ -12,19 +12,22 @@ type Interface struct {
 	Name  string
 	IsUp  bool
 	Addrs []netip.Addr // without zones
+	// Floating has those of Addrs whose prefix is /32 or /128, as that of a floating IP usually is.
+	Floating []netip.Addr
 }
 
 // An address is an IP address of an interface.
 type address struct {
-	ip netip.Addr
-	of string
+	ip         netip.Addr
+	of         string
+	isFloating bool
 }
 
 func addressesOf(all []Interface) (found []address) {
 	for _, i := range all {
 		for _, ip := range i.Addrs {
 			if i.IsUp {
-				found = append(found, address{ip, i.Name})
+				found = append(found, address{ip: ip, of: i.Name, isFloating: slices.Contains(i.Floating, ip)})
 			}
 		}
 	}
@@ -69,7 +72,7 @@ func (i Interface) address(bound netip.Addr) (netip.Addr, error) {
 	case len(i.Addrs) == 0:
 		return netip.Addr{}, absent("%q: the interface has no address", i.Name)
 	case len(usable) == 0:
-		return netip.Addr{}, absent("%q: the interface has only a link-local address: write %v if that is meant", i.Name, address{i.Addrs[0], i.Name}.withZone())
+		return netip.Addr{}, absent("%q: the interface has only a link-local address: write %v if that is meant", i.Name, address{ip: i.Addrs[0], of: i.Name}.withZone())
 	}
 	i.Addrs = OfFamily(usable, bound)
 	return only(i.Name, addressesOf([]Interface{i}), bound, netip.Addr{})
@@ -97,20 +100,27 @@ func (m Machine) inSubnet(s string, bound netip.Addr) (netip.Addr, error) {
 }
 
 // only returns the single address among the matches of a setting, or that of the socket, or the one that was
-// written. The matches are of one family.
+// written. A floating address does not count beside a single other one. The matches are of one family.
 func only(setting string, matches []address, bound, written netip.Addr) (netip.Addr, error) {
 	if bound.Is4() && matches[0].ip.Is6() {
 		return netip.Addr{}, absent("%q matches only IPv6, and the socket at %v has only IPv4", setting, bound)
 	}
-	differ := false
 	for _, a := range matches {
 		if a.withZone() == bound || a.ip == written {
 			return a.withZone(), nil
 		}
-		differ = differ || a.withZone() != matches[0].withZone()
 	}
-	if differ {
-		return netip.Addr{}, fmt.Errorf("%q matches several addresses: %s: name one, or a subnet that has only one", setting, list(matches))
+	fixed := slices.DeleteFunc(slices.Clone(matches), func(a address) bool { return a.isFloating })
+	switch {
+	case isOneAddress(fixed):
+		return fixed[0].withZone(), nil
+	case isOneAddress(matches):
+		return matches[0].withZone(), nil
 	}
-	return matches[0].withZone(), nil
+	return netip.Addr{}, fmt.Errorf("%q matches several addresses: %s: name one, or a subnet that has only one", setting, list(matches))
+}
+
+// isOneAddress reports whether a list has exactly one address, which several interfaces may share.
+func isOneAddress(all []address) bool {
+	return len(all) > 0 && !slices.ContainsFunc(all, func(a address) bool { return a.withZone() != all[0].withZone() })
 }

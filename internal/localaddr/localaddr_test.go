@@ -21,15 +21,15 @@ func ips(texts ...string) (all []netip.Addr) {
 
 func example() Machine {
 	all := []Interface{
-		{"lo", true, ips("127.0.0.1", "::1")},
-		{"eth0", true, ips("fe80::7", "fd00::7", "10.0.0.7")},
-		{"eth1", true, ips("10.1.0.1", "10.1.0.2")},
-		{"Ethernet 2", true, ips("fd01::1")},
-		{"new0", true, ips("fe80::9")},
-		{"bare0", true, nil},
-		{"off0", false, ips("192.168.0.1")},
-		{"vpn", true, ips("172.16.0.1")},
-		{"nat", true, ips("172.17.0.1")},
+		{Name: "lo", IsUp: true, Addrs: ips("127.0.0.1", "::1")},
+		{Name: "eth0", IsUp: true, Addrs: ips("fe80::7", "fd00::7", "10.0.0.7")},
+		{Name: "eth1", IsUp: true, Addrs: ips("10.1.0.1", "10.1.0.2")},
+		{Name: "Ethernet 2", IsUp: true, Addrs: ips("fd01::1")},
+		{Name: "new0", IsUp: true, Addrs: ips("fe80::9")},
+		{Name: "bare0", IsUp: true},
+		{Name: "off0", IsUp: false, Addrs: ips("192.168.0.1")},
+		{Name: "vpn", IsUp: true, Addrs: ips("172.16.0.1")},
+		{Name: "nat", IsUp: true, Addrs: ips("172.17.0.1")},
 	}
 	hosts := map[string][]netip.Addr{
 		"web": ips("fd00::7", "::ffff:10.0.0.7"), "vpn": ips("10.0.0.7"), "nat": ips("203.0.113.7"),
@@ -125,4 +125,25 @@ func FuzzBind(f *testing.F) {
 			t.Fatalf("%v, %v", at, err)
 		}
 	})
+}
+
+func TestFloatingAddressIsIgnoredBesideASingleOtherOne(t *testing.T) {
+	for _, c := range []struct{ typed, fixed, floating, want string }{
+		{"eth0", "10.0.0.5", "10.0.0.100 10.0.0.101", "10.0.0.5:7946"},
+		{"10.0.0.0/24", "10.0.0.5", "10.0.0.100", "10.0.0.5:7946"},
+		{"fd00::/64", "fd00::5", "fd00::100", "[fd00::5]:7946"},
+		{"10.0.0.100/24", "10.0.0.5", "10.0.0.100", "10.0.0.100:7946"},
+		{"eth0", "fd00::5", "10.0.0.100", "10.0.0.100:7946"},
+		{"eth0", "", "10.0.0.5", "10.0.0.5:7946"}, // Some clouds give a machine only a /32.
+		{"eth0", "", "10.0.0.5 10.0.0.100", "several addresses"},
+		{"eth0", "10.0.0.5 10.0.0.6", "10.0.0.100", "several addresses"},
+	} {
+		floating := ips(strings.Fields(c.floating)...)
+		eth0 := Interface{Name: "eth0", IsUp: true, Addrs: ips(strings.Fields(c.floating + " " + c.fixed)...), Floating: floating}
+		m := example()
+		m.Interfaces = func() ([]Interface, error) { return []Interface{eth0}, nil }
+		if got := fmt.Sprint(m.Bind(t.Context(), c.typed)); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
 }

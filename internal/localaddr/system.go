@@ -26,6 +26,9 @@ func interfaces() ([]Interface, error) {
 			if subnet, ok := a.(*net.IPNet); ok {
 				ip, _ := netip.AddrFromSlice(subnet.IP)
 				i.Addrs = append(i.Addrs, ip.Unmap())
+				if ones, bits := subnet.Mask.Size(); ones == bits {
+					i.Floating = append(i.Floating, ip.Unmap())
+				}
 			}
 		}
 		all = append(all, i)
