@@ -19,7 +19,7 @@ import (
 // Resolve returns the endpoints to which calls of a service should go. It follows the same rules as the agent's DNS:
 //
 //   - A failing service, a drained member, and a process that is proven gone are left out.
-//   - So is an offer that a later holder of its lease has superseded; see [Service.Token].
+//   - So is an offer of a leased service by a standby or an earlier holder; see [Service.Token].
 //   - So is a member that does not answer this node's pings, as long as another endpoint of the service does.
 //   - So is a suspect that two members accuse, as long as half of the endpoints remain.
 //   - A server whose agent restarts stays for 30 seconds, as a stale endpoint.

@@ -36,6 +36,10 @@ func init() {
 	insight.Problems = func(node any) []concern.Problem { return node.(*Node).problems.Current(time.Now()) }
 	insight.FactsOf = func(member any) catalog.Member { return member.(Member).facts() }
 	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
+	insight.FenceOf = func(node any, service string) catalog.Fence {
+		members := node.(*Node).members
+		return members.services.of(members.view()).presentFence(service)
+	}
 	insight.NextEndpoints = func(node any) <-chan struct{} { return node.(*Node).members.resolved.changed.Next() }
 	insight.InspectMaps = storage.InspectMaps
 	insight.FruitlessSeeds = func(node any) (text string) {

@@ -168,7 +168,8 @@ func (l *listing) endpointsOf(name string) EndpointSet {
 }
 
 func (l *listing) choose(name string, offers *offers) EndpointSet {
-	healthy := offers.healthy()
+	fence := l.index.fence(name, l.judgement)
+	healthy := withoutFenced(offers.healthy(), fence)
 	members := make([]catalog.Member, len(healthy))
 	for i, e := range healthy {
 		members[i] = e.member.facts()
@@ -185,7 +186,12 @@ func (l *listing) choose(name string, offers *offers) EndpointSet {
 			troubled[members[i].Addr] = status
 		}
 	}
-	return newEndpointSet(endpoints, troubled, offers.members)
+	for _, e := range endpoints {
+		if e.Stale {
+			fence = fence.WithStale(e.member.Addr(), e.token)
+		}
+	}
+	return newEndpointSet(withoutFenced(endpoints, fence), troubled, offers.members)
 }
 
 // troubleOf says why the set avoids a member's healthy instances, or uses them despite missed pings. Otherwise it returns "".
@@ -290,12 +296,8 @@ func (d pingDirectory) Services(at swim.Addr) iter.Seq[string] {
 func (d pingDirectory) Witnesses(service string) iter.Seq[swim.Addr] {
 	return func(yield func(swim.Addr) bool) {
 		index := d.index()
-		offers := index.byName[service]
-		if offers == nil {
-			return
-		}
 		hasSelf := false
-		for _, e := range offers.usable() {
+		for _, e := range index.usable(service) {
 			if e.member.Self {
 				hasSelf = true
 			} else if !yield(e.member.ID.Addr()) {

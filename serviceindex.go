@@ -1,8 +1,6 @@
 package selkie
 
 import (
-	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -31,10 +29,11 @@ func (c *serviceCache) of(v *view) *serviceIndex {
 
 // A serviceIndex has the offers of the members of a view that are not drained. It never changes.
 type serviceIndex struct {
-	view   *view
-	pages  [][]pageOffers     // There is one element for each page of the view.
-	byName map[string]*offers // The keys are NAME and each LABEL.NAME.
-	census func() catalog.Census
+	view    *view
+	pages   [][]pageOffers     // There is one element for each page of the view.
+	byName  map[string]*offers // The keys are NAME and each LABEL.NAME.
+	census  func() catalog.Census
+	holders func() map[string][]catalog.Member
 }
 
 // pageOffers are the offers of one service in one page.
@@ -42,7 +41,6 @@ type pageOffers struct {
 	name    string
 	members []*Member  // The active members that offer the service.
 	healthy []Endpoint // The endpoints without a failure, whether or not their members are active.
-	tokens  []uint64   // The fencing token of each healthy endpoint.
 
 	indexOnce sync.Once
 	index     rendezvous.Page // The cached index is valid only if no member shares its name.
@@ -79,8 +77,7 @@ func offersOfPage(page []Member) (all []pageOffers) {
 				o.members = append(o.members, m)
 			}
 			if s.Failure == "" {
-				o.healthy = append(o.healthy, Endpoint{Addr: s.Addr, Labels: s.Labels, member: m})
-				o.tokens = append(o.tokens, s.Token)
+				o.healthy = append(o.healthy, Endpoint{Addr: s.Addr, Labels: s.Labels, member: m, token: s.Token})
 			}
 		}
 	}
@@ -89,12 +86,13 @@ func offersOfPage(page []Member) (all []pageOffers) {
 
 func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
 	x := &serviceIndex{view: v, pages: pages, byName: make(map[string]*offers), census: sync.OnceValue(v.census)}
+	x.holders = sync.OnceValue(v.holders)
 	for at, page := range pages {
 		for i := range page {
 			o := x.byName[page[i].name]
 			if o == nil {
 				o = new(offers)
-				o.healthy = sync.OnceValue(func() []Endpoint { return o.sortHealthy(v.tokens) })
+				o.healthy = sync.OnceValue(o.sortHealthy)
 				o.usable = sync.OnceValue(o.findUsable)
 				o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
 				x.byName[page[i].name] = o
@@ -106,11 +104,15 @@ func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
 	return x
 }
 
-func (x *serviceIndex) endpoints(name string) []Endpoint {
-	if o := x.byName[name]; o != nil {
-		return slices.Clone(o.usable())
+func (x *serviceIndex) endpoints(name string) []Endpoint { return slices.Clone(x.usable(name)) }
+
+// usable returns the usable offers that the service's fence admits. The caller must not change them.
+func (x *serviceIndex) usable(name string) []Endpoint {
+	o := x.byName[name]
+	if o == nil {
+		return nil
 	}
-	return nil
+	return withoutFenced(o.usable(), x.presentFence(name))
 }
 
 func (x *serviceIndex) owners(name, key string, count int) []Member {
@@ -141,19 +143,15 @@ func (o *offers) findUsable() (usable []Endpoint) {
 	return usable
 }
 
-// sortHealthy returns the endpoints sorted by their own and then their members' addresses, without those of earlier lease holders.
-func (o *offers) sortHealthy(tokens serviceTokens) []Endpoint {
+// sortHealthy returns the endpoints sorted by their own and then their members' addresses.
+func (o *offers) sortHealthy() []Endpoint {
 	count := 0
 	for _, part := range o.parts {
 		count += len(part.healthy)
 	}
 	all := make([]Endpoint, 0, count)
 	for _, part := range o.parts {
-		for i, e := range part.healthy {
-			if !tokens.supersedes(servicetag.ServiceOf(part.name), part.tokens[i]) {
-				all = append(all, e)
-			}
-		}
+		all = append(all, part.healthy...)
 	}
 	slices.SortFunc(all, func(a, b Endpoint) int {
 		if order := a.Addr.Compare(b.Addr); order != 0 {
@@ -241,65 +239,4 @@ func assignRoles(roles map[*Member]namesakeRole, group []*Member) {
 			roles[m] = ownsByAddress
 		}
 	}
-}
-
-// serviceTokens has the highest fencing token that the node has seen for each service. It outlasts the offer with that
-// token, so that the offer of an earlier holder, which may be frozen or down, never becomes an endpoint again. Views share
-// the map, so it is replaced and never changed.
-type serviceTokens map[string]uint64
-
-// tokens ranges over the services of a member that have a token.
-func (m Member) tokens() iter.Seq2[string, uint64] {
-	return func(yield func(string, uint64) bool) {
-		if !strings.Contains(string(m.metadata), servicetag.TokenPrefix) { // This is much faster than decoding the tags.
-			return
-		}
-		for key, value := range m.Tags() {
-			name, token := servicetag.ParseToken(key, value)
-			if token == 0 {
-				continue
-			}
-			if !yield(name, token) {
-				return
-			}
-		}
-	}
-}
-
-// with returns t updated with any higher tokens that m announces. It does not modify t.
-func (t serviceTokens) with(m Member) serviceTokens {
-	var next serviceTokens
-	for name, token := range m.tokens() {
-		if token <= t[name] {
-			continue
-		}
-		if next == nil {
-			next = make(serviceTokens, len(t)+1)
-			maps.Copy(next, t)
-		}
-		next[name] = token
-	}
-	if next == nil {
-		return t
-	}
-	return next
-}
-
-// among keeps only the services that one of members still offers with a token. The rest have no old offer left to fence.
-func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
-	if len(t) == 0 {
-		return nil
-	}
-	kept := make(serviceTokens)
-	for m := range members {
-		for name := range m.tokens() {
-			kept[name] = t[name]
-		}
-	}
-	return kept
-}
-
-// supersedes reports whether a later lease holder has offered the service with a higher fencing token.
-func (t serviceTokens) supersedes(name string, token uint64) bool {
-	return token != 0 && token < t[name]
 }

@@ -28,7 +28,8 @@ type Service struct {
 	// Either its agent is restarting, or the answering member may be cut off and knows no other endpoint of the service.
 	Stale bool `json:"stale,omitempty"`
 	// Avoided says that the offer is usable but gets no calls, because its member does not answer the pings of the answering
-	// member, several members suspect it, or its lease has had a later holder. Only a list of all offers includes it.
+	// member, several members suspect it, or another member holds or has since held its lease. Only a
+	// list of all offers includes it.
 	Avoided bool `json:"avoided,omitempty"`
 	// Silent says that the offer is an endpoint although its member does not answer pings, because too few others do. Only
 	// a list of all offers says so.

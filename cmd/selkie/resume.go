@@ -30,7 +30,8 @@ An agent that is shutting down refuses.
 
 Health checks run again at once, and each service becomes usable after its first success.
 In a rolling deployment, use --wait: the exit code is 3 unless the resumed services are
-usable within that time. An expired instance counts only if its service has no other.`,
+usable within that time. An expired instance counts only if its service has no other.
+For a service that follows a lease held by another machine, --service waits for the holder.`,
 		Example: "  selkie resume --wait 30s\n  selkie resume --service web --wait 30s",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -136,7 +137,9 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 	if isOutside {
 		offers = describe.Services(slices.Values([]selkie.Member{self.Member}), nil)
 	}
+	offers = describe.WithoutReplaced(offers)
 	_, isDrained := self.Member.Drained()
+	leased := leasedOffers(offers, service)
 	offers = slices.DeleteFunc(offers, func(s client.Service) bool {
 		hasOwnDrain := !isDrained && servicetag.IsDrain(s.Reason)
 		if hasOwnDrain && service == "" && s.MemberAddr == self.Member.Addr() {
@@ -144,11 +147,21 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 		}
 		return s.MemberAddr != self.Member.Addr() || s.Name != service && (service != "" || hasOwnDrain)
 	})
+	if len(offers) == 0 && len(leased) > 0 { // This machine is a standby, so only the holder can serve.
+		return whyUnusable(leased), nil, nil
+	}
 	if service != "" && len(offers) == 0 {
 		return service + " has no instance", nil, nil
 	}
 	offers = slices.DeleteFunc(offers, func(s client.Service) bool { return servicetag.IsStandby(s.Reason) })
 	return whyUnusable(offers), slices.Compact(drained), nil
+}
+
+// leasedOffers returns the offers of a service that have the token of a lease.
+func leasedOffers(offers []client.Service, service string) []client.Service {
+	return slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool {
+		return s.Name != service || s.Token == 0
+	})
 }
 
 // whyUnusable names the services with an instance that is not usable. Others may have replaced an expired instance.

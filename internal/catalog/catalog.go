@@ -9,6 +9,8 @@
 //   - E4. A suspect with two accusers is avoided before it is silent, if half remain and the node is not cut off.
 //   - E5. The offers of an agent that has left for a restart stay for [servicetag.RestartTime], because its servers still run.
 //   - E6. While the node is cut off, members that are down stay as stale endpoints of each service of which nobody answers.
+//   - E7. An earlier holder of a service's lease is not an endpoint, and neither is a standby beside
+//     the present holder.
 package catalog
 
 import (

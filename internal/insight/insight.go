@@ -74,6 +74,10 @@ var FactsOf func(member any) catalog.Member
 // member is silent. It is empty otherwise. Package selkie sets it.
 var TroubleOf func(set any, member netip.AddrPort) string
 
+// FenceOf returns the fence that a *selkie.Node applies to the offers of a service. Package selkie
+// sets it.
+var FenceOf func(node any, service string) catalog.Fence
+
 // NextEndpoints returns a channel that is closed when the pings of a *selkie.Node may have changed its endpoints, which
 // causes no event. Package selkie sets it.
 var NextEndpoints func(node any) <-chan struct{}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/insight"
@@ -43,16 +44,7 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 		}
 	}
 	slices.SortStableFunc(all, func(a, b client.Service) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Addr.Compare(b.Addr)) })
-	return withoutEarlierHolders(all)
-}
-
-// withoutEarlierHolders removes the offers that an offer with a higher token has superseded.
-func withoutEarlierHolders(offers []client.Service) []client.Service {
-	highest := make(map[string]uint64)
-	for _, o := range offers {
-		highest[o.Name] = max(highest[o.Name], o.Token)
-	}
-	return slices.DeleteFunc(offers, func(o client.Service) bool { return o.Token != 0 && o.Token < highest[o.Name] })
+	return all
 }
 
 // Endpoint returns an endpoint of a service as an offer.
@@ -72,15 +64,17 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 	}
 }
 
-// Resolved marks offers as stale, silent or avoided according to the endpoints in sets, which may be a moment newer.
-// It leaves a service's offers unchanged if sets has no entry for that service.
-func Resolved(offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
+// Resolved marks offers as stale, silent or avoided according to a node's endpoints in sets, which
+// may be a moment newer. It leaves a service's offers unchanged if sets has no entry for that service.
+func Resolved(node *selkie.Node, offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
 	type place struct {
 		service      string
 		addr, member netip.AddrPort
 	}
 	chosen := make(map[place]selkie.Endpoint)
+	fences := make(map[string]catalog.Fence, len(sets))
 	for name, set := range sets {
+		fences[name] = insight.FenceOf(node, name)
 		for _, e := range set.All() {
 			chosen[place{name, e.Addr, e.Member().Addr()}] = e
 		}
@@ -99,24 +93,45 @@ func Resolved(offers []client.Service, sets map[string]selkie.EndpointSet) []cli
 			continue
 		}
 		offers[i].Stale = false
-		if why := whyAvoided(o, set); why != "" {
-			offers[i].Avoided = true
+		if why := whyLeftOut(o, fences[o.Name], set); why != "" {
+			offers[i].Avoided = o.Usable
 			offers[i].Reason = why
 		}
 	}
 	return offers
 }
 
-// whyAvoided says why a usable offer is missing from a set. It is empty if the offer has only changed meanwhile.
-func whyAvoided(o client.Service, set selkie.EndpointSet) string {
-	if !o.Usable {
+// These are the reasons why a lease keeps an offer from being an endpoint.
+const (
+	superseded = "its lease has had a later holder"
+	standby    = servicetag.StandbyPrefix + "another member holds its lease"
+)
+
+// whyLeftOut says why an offer is missing from a set. It is empty if the offer's own reason explains
+// that, or if the offer has only changed meanwhile.
+func whyLeftOut(o client.Service, fence catalog.Fence, set selkie.EndpointSet) string {
+	switch admission := fence.Judge(o.MemberAddr, o.Token); {
+	case admission == catalog.Superseded:
+		return superseded
+	case !o.Usable:
 		return ""
+	case admission == catalog.Standby:
+		return standby
 	}
-	why := insight.TroubleOf(set, o.MemberAddr)
-	if why == "" && o.Token != 0 {
-		return "its lease has had a later holder"
+	return insight.TroubleOf(set, o.MemberAddr)
+}
+
+// WithoutReplaced removes the offers that [Resolved] has marked as those of earlier lease holders,
+// if the latest holder's offer is listed too. They are then not a part of the service any more, so
+// they must not count against its health.
+func WithoutReplaced(offers []client.Service) []client.Service {
+	hasHolder := make(map[string]bool)
+	for _, o := range offers {
+		if o.Token != 0 && o.Reason != superseded {
+			hasHolder[o.Name] = true
+		}
 	}
-	return why
+	return slices.DeleteFunc(offers, func(o client.Service) bool { return o.Reason == superseded && hasHolder[o.Name] })
 }
 
 // unannounced returns the services in meant that a member has no tag for, each with a failure that says so.
@@ -174,7 +189,7 @@ func Offer(m selkie.Member, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
 	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
 	return explain.Offer{
-		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided, Silent: o.Silent,
+		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided && !isExpected, Silent: o.Silent,
 		Kept:    o.Stale || o.Silent,
 		Drained: isDrained || Drain(m) != "",
 		Fails:   m.State.Active() && !m.Gone() && !o.Usable && !isExpected,

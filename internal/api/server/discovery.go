@@ -34,7 +34,7 @@ func (s *Server) getPrometheusTargets(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	groups := []targetGroup{}
-	for _, o := range offers {
+	for _, o := range describe.WithoutReplaced(offers) {
 		labels := map[string]string{
 			"__meta_selkie_service": o.Name,
 			"__meta_selkie_member":  o.Member,

@@ -70,7 +70,7 @@ func (s *Server) resolved(offers []client.Service) []client.Service {
 			sets[name] = set
 		}
 	}
-	return describe.Resolved(offers, sets)
+	return describe.WithoutReplaced(describe.Resolved(s.node, offers, sets))
 }
 
 func withOffers(m selkie.Member, offers []client.Service) explain.Member {

@@ -96,7 +96,7 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 		sets[servicetag.ServiceOf(name)] = set
 	}
 	if q.all {
-		return describe.Resolved(offers, sets), nil
+		return describe.Resolved(s.node, offers, sets), nil
 	}
 	endpoints := []client.Service{}
 	for _, name := range names {

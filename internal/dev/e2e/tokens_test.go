@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -49,7 +51,7 @@ func TestOnlyTheOfferWithTheHighestTokenIsAnEndpoint(t *testing.T) {
 		wantTags(t, old, "")
 		time.Sleep(2 * time.Minute)
 		assert.Must(t, old.Offer(webWithToken(1)))
-		wantResolved(t, caller, "10.0.0.2 10.0.0.4")
+		wantResolved(t, caller, "10.0.0.2")
 	})
 }
 
@@ -67,5 +69,65 @@ func TestAnEarlierHolderIsNotKeptAsAStaleEndpoint(t *testing.T) {
 		time.Sleep(time.Second)
 		assert.Must(t, next.Withdraw("web"))
 		wantResolved(t, caller, "")
+	})
+}
+
+func TestAStandbyIsHiddenWhileTheHolderOffersTheService(t *testing.T) {
+	t.Parallel()
+	nodetest.InRack(t, 5, func(t *testing.T, r *nodetest.Rack) {
+		caller, holder, standby := r.Nodes[0], r.Nodes[1], r.Nodes[2]
+		assert.Must(t, standby.Offer(nodetest.Web))
+		wantResolved(t, caller, "10.0.0.3")
+		assert.Must(t, holder.Offer(webWithToken(7)))
+		wantResolved(t, caller, "10.0.0.2")
+		wantResolved(t, standby, "10.0.0.2")
+		wantEndpoints(t, r.Nodes, "10.0.0.2:8080")
+
+		failing := webWithToken(7)
+		failing.Failure = "timeout"
+		assert.Must(t, holder.Offer(failing))
+		wantResolved(t, caller, "")
+		assert.Must(t, holder.Offer(webWithToken(7)))
+		assert.Must(t, holder.Drain(""))
+		wantResolved(t, caller, "")
+		assert.Must(t, holder.Resume())
+
+		assert.Must(t, holder.SetTag(servicetag.Restarting, time.Now().Format(time.RFC3339)))
+		time.Sleep(time.Second)
+		assert.Must(t, holder.Leave(t.Context()))
+		wantResolved(t, caller, "10.0.0.2")
+		time.Sleep(servicetag.RestartTime)
+		wantResolved(t, caller, "10.0.0.3")
+	})
+}
+
+func TestADeadHolderHidesNoStandby(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{2, 5} {
+		nodetest.InRack(t, size, func(t *testing.T, r *nodetest.Rack) {
+			standby, holder := r.Nodes[0], r.Nodes[1]
+			assert.Must(t, standby.Offer(nodetest.Web))
+			assert.Must(t, holder.Offer(webWithToken(7)))
+			wantResolved(t, standby, "10.0.0.2")
+			assert.Must(t, holder.Close())
+			time.Sleep(time.Minute)
+			wantResolved(t, standby, "10.0.0.1")
+		})
+	}
+}
+
+func TestACallerThatIsCutOffKeepsOnlyTheHolder(t *testing.T) {
+	t.Parallel()
+	nodetest.InRack(t, 3, func(t *testing.T, r *nodetest.Rack) {
+		caller, holder, standby := r.Nodes[0], r.Nodes[1], r.Nodes[2]
+		assert.Must(t, standby.Offer(nodetest.Web))
+		assert.Must(t, holder.Offer(webWithToken(7)))
+		wantResolved(t, caller, "10.0.0.2")
+		nodetest.Cut(r.Network, simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool {
+			return from == hostAt(0) || to == hostAt(0)
+		})
+		for range 60 {
+			wantResolved(t, caller, "10.0.0.2")
+		}
 	})
 }

@@ -21,7 +21,7 @@ const maxServiceFindings = 10
 
 // services names the services that have endpoints which are not usable. It finds nothing if there are no services.
 func services(e *Evidence) []Finding {
-	offers := e.Offers
+	offers := describe.WithoutReplaced(slices.Clone(e.Offers))
 	if offers == nil {
 		offers = describe.Services(slices.Values(e.Members), nil)
 	}
@@ -51,7 +51,11 @@ func services(e *Evidence) []Finding {
 			if lost := labels.Lost(knowsCluster); len(lost) > 0 {
 				text += "; " + explain.NoEndpoint(lost)
 			}
-			concerns = append(concerns, cmp.Or(kind, concern.ServiceFailing).With(text))
+			c := cmp.Or(kind, concern.ServiceFailing).With(text)
+			if lease := e.leaseOfFailing(same, members); lease != "" {
+				c.Remedy = "a failing server keeps its lease: mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over"
+			}
+			concerns = append(concerns, c)
 		}
 	}
 	slices.SortStableFunc(concerns, func(a, b concern.Concern) int { return b.Level.Rank() - a.Level.Rank() })
@@ -62,6 +66,26 @@ func services(e *Evidence) []Finding {
 			Remedy: "run 'selkie services --all'",
 		})
 	}
-	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable })
+	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable || servicetag.IsStandby(s.Reason) })
 	return access.OrFine(found, "%s usable", cli.CountOf(len(usable), "endpoint is", "endpoints are"))
+}
+
+// leaseOfFailing returns the lease whose holder has an offer that fails its health check, or "".
+func (e *Evidence) leaseOfFailing(offers []client.Service, members map[netip.AddrPort]selkie.Member) string {
+	if e.Leader == nil {
+		return ""
+	}
+	for _, o := range offers {
+		offer := describe.Offer(members[o.MemberAddr], o)
+		fails := offer.Fails || servicetag.IsStandby(o.Reason) // The holder is not a standby.
+		if o.Token == 0 || !fails || offer.Drained {
+			continue
+		}
+		for _, h := range e.Leader.Holders {
+			if h.Token == o.Token {
+				return h.Lease
+			}
+		}
+	}
+	return ""
 }

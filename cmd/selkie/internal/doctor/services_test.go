@@ -3,6 +3,7 @@ package doctor
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/selkie-go/selkie"
@@ -61,5 +62,29 @@ func TestRemedyForAReducedServiceFitsItsCause(t *testing.T) {
 			{Name: "web", MemberAddr: m.Addr(), Reason: reason},
 		}}
 		assert.Equal(t, reason, services(&e)[0].Remedy, test.want.Remedy)
+	}
+}
+
+func TestLeasedServiceIsJudgedByItsHolder(t *testing.T) {
+	var member selkie.Member
+	assert.Must(t, json.Unmarshal(fmt.Appendf(nil, `{"addr":%q,"generation":1,"state":"alive"}`, at(0)), &member))
+	for reason, want := range map[string]string{
+		"":                 "ok: 1 endpoint is usable",
+		"timeout":          "'selkie leader evict db/main'",
+		"standby: timeout": "'selkie leader evict db/main'",
+		"drained":          "",
+	} {
+		e := Evidence{IsReady: true, Members: []selkie.Member{member}}
+		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "cron", Token: 5}, {Lease: "db/main", Token: 8}}}
+		e.Offers = []client.Service{
+			{Name: "db", Member: "m0", MemberAddr: member.Addr(), Token: 8, Usable: reason == "", Reason: reason},
+			{Name: "db", Member: "m1", Token: 7, Reason: "its lease has had a later holder"},
+			{Name: "db", Member: "m2", Usable: true, Avoided: true, Reason: "standby: another member holds its lease"},
+		}
+		f := services(&e)[0]
+		got := fmt.Sprintf("%s: %s; %s", f.Level, f.Text, f.Remedy)
+		if !strings.Contains(got, want) || strings.Contains(got, "evict") != strings.Contains(want, "evict") {
+			t.Errorf("a holder with the failure %q gives %q, want %q", reason, got, want)
+		}
 	}
 }

@@ -1,0 +1,110 @@
+package selkie
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/catalog"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// This file collects the fencing tokens of the services that follow a lease, for rule E7.
+
+// serviceTokens has the highest fencing token that the node has seen for each service. It outlasts the offer with that
+// token, so that the offer of an earlier holder, which may be frozen or down, never becomes an endpoint again. Views share
+// the map, so it is replaced and never changed.
+type serviceTokens map[string]uint64
+
+// tokens ranges over the services of a member that have a token.
+func (m Member) tokens() iter.Seq2[string, uint64] {
+	return func(yield func(string, uint64) bool) {
+		if !strings.Contains(string(m.metadata), servicetag.TokenPrefix) { // This is much faster than decoding the tags.
+			return
+		}
+		for key, value := range m.Tags() {
+			name, token := servicetag.ParseToken(key, value)
+			if token == 0 {
+				continue
+			}
+			if !yield(name, token) {
+				return
+			}
+		}
+	}
+}
+
+// with returns t updated with any higher tokens that m announces. It does not modify t.
+func (t serviceTokens) with(m Member) serviceTokens {
+	var next serviceTokens
+	for name, token := range m.tokens() {
+		if token <= t[name] {
+			continue
+		}
+		if next == nil {
+			next = make(serviceTokens, len(t)+1)
+			maps.Copy(next, t)
+		}
+		next[name] = token
+	}
+	if next == nil {
+		return t
+	}
+	return next
+}
+
+// among keeps only the services that one of members still offers with a token. The rest have no old offer left to fence.
+func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
+	if len(t) == 0 {
+		return nil
+	}
+	kept := make(serviceTokens)
+	for m := range members {
+		for name := range m.tokens() {
+			kept[name] = t[name]
+		}
+	}
+	return kept
+}
+
+// holders returns the members that offer each service with its highest token, in any state.
+func (v *view) holders() map[string][]catalog.Member {
+	holders := make(map[string][]catalog.Member)
+	for m := range v.all() {
+		for name, token := range m.tokens() {
+			if token == v.tokens[name] {
+				holders[name] = append(holders[name], m.facts())
+			}
+		}
+	}
+	return holders
+}
+
+// fence returns the fence of the service that NAME or LABEL.NAME selects.
+func (x *serviceIndex) fence(name string, j catalog.Judgement) catalog.Fence {
+	service := servicetag.ServiceOf(name)
+	if x.view.tokens[service] == 0 {
+		return catalog.Fence{}
+	}
+	return j.Fence(x.view.tokens[service], x.holders()[service])
+}
+
+// presentFence is like fence, for a caller that has no judgement.
+func (x *serviceIndex) presentFence(name string) catalog.Fence {
+	if len(x.view.tokens) == 0 {
+		return catalog.Fence{}
+	}
+	return x.fence(name, x.census().Judge(catalog.NoEvidence, time.Now()))
+}
+
+// withoutFenced returns the endpoints that a fence admits. It does not change its argument.
+func withoutFenced(endpoints []Endpoint, fence catalog.Fence) []Endpoint {
+	if fence.IsOpen() {
+		return endpoints
+	}
+	return slices.DeleteFunc(slices.Clone(endpoints), func(e Endpoint) bool {
+		return fence.Judge(e.member.Addr(), e.token) != catalog.Admitted
+	})
+}
