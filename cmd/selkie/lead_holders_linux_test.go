@@ -123,7 +123,7 @@ func TestLeadReapsOrphansAsProcessOne(t *testing.T) {
 func moveFloatingIP(t *testing.T, c *leaseCluster) {
 	guide := clitest.MustRead(t, "../../docs/agent/leases.md")
 	const address = "10.77.0.100"
-	recipe := strings.ReplaceAll(part(t, guide, `^selkie (lead vip -- .*)$`), "10.0.0.100", address)
+	recipe := strings.ReplaceAll(part(t, guide, `^ExecStart=/usr/bin/selkie (lead vip -- .*)$`), "10.0.0.100", address)
 	ip := programPath(t, "ip")
 	programPath(t, "arping")
 	show := func(agent int, args ...string) (shown string) {
@@ -170,4 +170,19 @@ func moveFloatingIP(t *testing.T, c *leaseCluster) {
 	awaitOwner(victimAgent)
 	second.Kill()
 	third.end(syscall.SIGTERM)
+
+	// The agents need eth0, so another link carries the address.
+	show(victimAgent, "link", "add", "vip0", "up", "type", "veth", "peer", "name", "vip1")
+	show(victimAgent, "link", "set", "vip1", "up")
+	recipe = strings.ReplaceAll(recipe, "eth0", "vip0")
+	fourth := start(victimAgent)
+	eventually(t, func() error {
+		if shown := show(victimAgent, "addr", "show", "dev", "vip0"); !strings.Contains(shown, address+"/") {
+			return fmt.Errorf("the link lacks the address: %s", shown)
+		}
+		return nil
+	})
+	show(victimAgent, "link", "set", "vip1", "down")
+	assert.Equal(t, "the exit code after the link has gone down", fourth.Wait().ExitCode(), 1)
+	show(victimAgent, "link", "del", "vip0")
 }
