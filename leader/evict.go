@@ -48,7 +48,7 @@ func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
 
 // OfferToYield is like [Group.Yield], but reports that a contender is waiting instead of evicting
 // the holder. The holder can then keep renewing while it shuts down. Repeat the call with each
-// renewal, because it reports the contenders that have reacted to an earlier call.
+// renewal, because it reports the contenders that have reacted to the previous call.
 //
 // If Raft's leader is of release 0.6, the holder is evicted as by Yield.
 func (g *Group) OfferToYield(ctx context.Context, name string, token uint64) (isWanted bool, err error) {

@@ -42,7 +42,7 @@ tenth of the TTL later, before anybody else can get the lease. The command is al
 this process is killed or stays suspended.
 
 With --service, a drain of the agent or the service moves the lease to a waiting standby. The
-command gets SIGTERM, and keeps the lease while it shuts down, for at most 90 seconds.
+command gets SIGTERM, and keeps the lease while it shuts down. It is evicted after 90 seconds.
 
 To run a cron job on one of several machines, give each the same line with --try, and a --hold
 that is longer than their clocks differ and shorter than the job's interval.

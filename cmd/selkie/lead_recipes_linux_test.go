@@ -65,7 +65,7 @@ func deploySlowServer(t *testing.T, c *leaseCluster) {
 
 func replaceHungServer(t *testing.T, c *leaseCluster) {
 	programPath(t, "curl")
-	server := "#!/bin/sh\necho $$ >server.pid\nexec " + programPath(t, "python3") + " -u -m http.server --bind 127.0.0.1 8080\n"
+	server := "#!/bin/sh\ntrap '' HUP\necho $$ >server.pid\nexec " + programPath(t, "python3") + " -u -m http.server --bind 127.0.0.1 8080\n"
 	assert.Must(t, os.WriteFile(filepath.Join(c.dir, "server"), []byte(server), 0o700))
 	recipe := "exec " + part(t, clitest.MustRead(t, leaseGuide), `^(selkie lead primary .* selkie leader evict .*)$`)
 	holder := c.shell(victimAgent, recipe)
@@ -73,6 +73,7 @@ func replaceHungServer(t *testing.T, c *leaseCluster) {
 	standby := c.shell(calmAgent, recipe)
 	standby.await("waiting for the lease")
 
+	holder.Signal(syscall.SIGHUP) // A reload must not end the loop that watches the server.
 	c.mustRun(victimAgent, "kill -STOP $(cat server.pid)")
 	standby.await(`"GET / HTTP/1.1" 200`)
 	assert.Equal(t, "the exit code of the hung holder", holder.Wait().ExitCode(), exit.LeaseLost)
@@ -90,8 +91,9 @@ func drainPostgreSQL(t *testing.T, c *leaseCluster, programs string) {
 	}
 	c.mustRun(victimAgent, "install -d -o nobody "+data+"; initdb --no-sync --no-locale --auth trust "+data)
 	c.mustRun(victimAgent, "echo \"unix_socket_directories = ''\" >>"+data+"/postgresql.conf")
-	recipe := part(t, clitest.MustRead(t, leaseGuide), `^(selkie lead pg .*)$`)
-	recipe = "exec " + strings.Replace(recipe, "/srv/pg", data, 1)
+	script := part(t, clitest.MustRead(t, leaseGuide), "^(#!/bin/sh\npostgres [^`]*)")
+	assert.Must(t, os.WriteFile(filepath.Join(c.dir, "run-postgres"), []byte(strings.Replace(script, "/srv/pg", data, 1)), 0o700))
+	const recipe = "exec selkie lead pg --service pg=5432 -- run-postgres"
 	const ready = "ready to accept connections"
 	holder := c.shell(victimAgent, recipe)
 	holder.await(ready)
@@ -99,6 +101,8 @@ func drainPostgreSQL(t *testing.T, c *leaseCluster, programs string) {
 	standby.await("waiting for the lease")
 	idle := c.shell(victimAgent, `exec psql -h 127.0.0.1 -c "SELECT 'connected'" -c '\! exec sleep 600' postgres`)
 	idle.await("connected")
+	holder.Signal(syscall.SIGHUP)
+	holder.await("reloading configuration files")
 
 	c.mustRun(victimAgent, "selkie drain --service pg")
 	assert.Equal(t, "the exit code of the drained holder", holder.Wait().ExitCode(), exit.LeaseLost)

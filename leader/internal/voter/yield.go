@@ -22,13 +22,13 @@ type offer struct {
 // yield records a holder's offer. The known contenders must ask again, because they may have died.
 // A graceful holder learns of an acceptance when it repeats its offer, which it does within its TTL.
 func (s *service) yield(r request) {
-	isHolder := r.Token != 0 && s.table.Describe(r.Lease).Token == r.Token && !s.evicted[r.Token]
-	isWanted := r.Graceful && time.Since(s.offers[r.Token].accepted) < wire.MaxTTL
-	if isHolder && !isWanted {
+	reply := wire.Reply{Outcome: wire.OK}
+	if r.Token != 0 && s.table.Describe(r.Lease).Token == r.Token && !s.evicted[r.Token] {
+		reply.Wanted = r.Graceful && time.Since(s.offers[r.Token].accepted) < wire.MaxTTL
 		s.offers[r.Token] = offer{made: time.Now(), isGraceful: r.Graceful}
 		s.watchers.wake(r.Lease)
 	}
-	r.reply(wire.Reply{Outcome: wire.OK, Wanted: isHolder && isWanted})
+	r.reply(reply)
 }
 
 // acceptOffer accepts the recent offer of a lease's holder, if there is one, for a waiting contender.

@@ -25,13 +25,14 @@ type localLeases struct {
 
 // A heldLease is one grant of a lease, and its renewals.
 type heldLease struct {
-	holder   string // holder includes the secret.
-	token    uint64
-	services []selkie.Service
-	began    time.Time
-	lasted   time.Duration // lasted is zero while the lease is held.
-	expires  time.Time
-	timer    *time.Timer
+	holder    string // holder includes the secret.
+	token     uint64
+	services  []selkie.Service
+	began     time.Time
+	lasted    time.Duration // lasted is zero while the lease is held.
+	expires   time.Time
+	timer     *time.Timer
+	isDrained bool // The latest renewal came during a drain.
 }
 
 // An ending is the reason why a lease is over.
@@ -91,6 +92,20 @@ func (t *localLeases) grant(lease, holder string, g leader.Grant, services []sel
 		current.services = services
 		t.offerAll()
 	}
+}
+
+// noteDrain records whether a lease's renewal came during a drain, and reports whether the previous
+// one did.
+func (t *localLeases) noteDrain(lease string, isDrained bool) (wasDrained bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	current := t.held[lease]
+	if current == nil {
+		return false
+	}
+	wasDrained = current.isDrained
+	current.isDrained = isDrained
+	return wasDrained
 }
 
 func (t *localLeases) isHeldBy(lease, holder string) bool {

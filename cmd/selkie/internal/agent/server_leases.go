@@ -113,9 +113,7 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 	switch {
 	case err == nil:
 		l.local.grant(name, c.holder, grant, c.services)
-		if l.isDrained(c) {
-			granted.GiveWay = l.giveWay(ctx, name, grant, req.Graceful)
-		}
+		granted.GiveWay = l.giveWay(ctx, c, grant, req.Graceful)
 	case errors.Is(err, leader.ErrEvicted):
 		l.local.end(name, c.holder, evicted)
 	case errors.Is(err, leader.ErrHeld):

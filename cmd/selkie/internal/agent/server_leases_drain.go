@@ -62,13 +62,18 @@ func (l *leaseRoutes) awaitDrained(ctx context.Context, c leaseClaim, want bool)
 
 // giveWay offers the lease of a drained holder to the standbys. If one is waiting, a graceful holder
 // must stop by itself, and any other is evicted. After an error, the next renewal tries again.
-func (l *leaseRoutes) giveWay(ctx context.Context, lease string, grant leader.Grant, isGraceful bool) (mustStop bool) {
+func (l *leaseRoutes) giveWay(ctx context.Context, c leaseClaim, grant leader.Grant, isGraceful bool) (mustStop bool) {
+	isDrained := l.isDrained(c)
+	wasDrained := l.local.noteDrain(c.lease, isDrained)
+	if !isDrained {
+		return false
+	}
 	ctx, cancel := within(ctx, grant.ValidFor/8)
 	defer cancel()
 	if !isGraceful {
-		_ = l.group.Yield(ctx, lease, grant.Token)
+		_ = l.group.Yield(ctx, c.lease, grant.Token)
 		return false
 	}
-	isWanted, _ := l.group.OfferToYield(ctx, lease, grant.Token)
-	return isWanted
+	isWanted, _ := l.group.OfferToYield(ctx, c.lease, grant.Token)
+	return isWanted && wasDrained // Otherwise the standby has reacted to an earlier drain, and may be gone.
 }

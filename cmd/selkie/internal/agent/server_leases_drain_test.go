@@ -203,3 +203,27 @@ func TestGracefulHolderIsAskedToGiveWayAndKeepsItsLeaseMeanwhile(t *testing.T) {
 		assert.Equal(t, "the standby holds the lease after the release", standby.holds.Load(), true)
 	})
 }
+
+func TestStandbyOfAnEarlierDrainDoesNotStopAGracefulHolder(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		a, b := rigs[0], rigs[1]
+		awaitGrants(t, a)
+		renew := func() {
+			grant, err := a.api.AcquireClaim(t.Context(), client.Claim{Lease: "db", Holder: "a", Services: []selkie.Service{primary}, Graceful: true}, 0)
+			assert.Must(t, err)
+			assert.Equal(t, "the holder is asked to give way", grant.GiveWay, false)
+			time.Sleep(500 * time.Millisecond)
+		}
+		renew()
+		contend(t, b, primary)
+		assert.Must(t, a.announcer.drain("db", ""))
+		renew()
+		a.announcer.resume("db")
+		assert.Must(t, b.announcer.drain("db", ""))
+		renew()
+		assert.Must(t, a.announcer.drain("db", ""))
+		for range 5 {
+			renew()
+		}
+	})
+}

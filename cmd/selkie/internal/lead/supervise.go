@@ -100,7 +100,7 @@ func (s *supervisor) watch(orders <-chan order) bool {
 		case end := <-s.exited():
 			s.checkTime()
 			end.Stopped = s.expired || s.givesWay
-			s.isStopping = s.isStopping || end.Interrupted || s.givesWay
+			s.isStopping = s.isStopping || end.Interrupted
 			s.end, s.exitedAt, gone = end, time.Now(), s.gone()
 		case <-gone:
 			return true
@@ -123,6 +123,8 @@ func (s *supervisor) overdue() time.Duration {
 	switch {
 	case s.exitedAt.IsZero():
 		return -1
+	case s.givesWay: // They have been asked to end, and have as long as the lease is renewed.
+		return 0
 	case s.isStopping:
 		return time.Since(s.exitedAt)
 	}

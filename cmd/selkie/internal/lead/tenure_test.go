@@ -219,6 +219,10 @@ func TestCommandRunsExactlyAsLongAsItsLeaseAllows(t *testing.T) {
 			scene:  &scene{agent: between(time.Second, 2*time.Second, giveWay, nil)},
 			events: "0s start 7, 1s term, 1m34.5s kill, 1m34.5s release", code: exit.LeaseLost, err: "within 90 seconds", requests: 183,
 		},
+		"the program of a drained wrapper has as long as the command": {
+			scene:  &scene{runs: 1200 * ms, leftover: true, agent: between(time.Second, time.Hour, giveWay, nil)},
+			events: "0s start 7, 1s term, 1m34.5s kill, 1m34.5s release", code: exit.LeaseLost, err: "within 90 seconds", requests: 183,
+		},
 		"a drain after the end of the command keeps its exit code": {
 			scene:  &scene{runs: 200 * ms, leftover: true, agent: between(time.Second, time.Hour, giveWay, nil)},
 			events: "0s start 7, 5.2s term, 10.2s kill, 10.2s release", requests: 21,
