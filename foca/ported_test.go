@@ -61,6 +61,7 @@ func TestIdentityThatTiesAndCannotRenewLearnsWhy(t *testing.T) {
 	assert.Equal(t, "the first", m.told[0].Kind, swim.NotifyConflict)
 	assert.Equal(t, "its cause", m.told[0].Old, peer{3, 'a', 0})
 	assert.Equal(t, "the second", m.told[1].Kind, swim.NotifyDefunct)
+	assert.Equal(t, "the conflicts", m.Stats().Conflicts, 1)
 }
 
 // Rule 2.4.
@@ -105,14 +106,53 @@ func TestRestartedSeedIsFoundAfterAnnounce(t *testing.T) {
 	}
 }
 
+// Rule 6.9.
+func TestSeveralSeedsAreFoundAfterARestart(t *testing.T) {
+	for name, restart := range map[string]func(*world){
+		"together": func(w *world) {
+			w.start(peer{1, 'a', 2000}, 2)
+			w.start(peer{2, 'a', 2000}, 1)
+			w.run(2 * time.Minute)
+			w.wantActive(5, 1, 2, 6)
+		},
+		"while the other is dead": func(w *world) {
+			w.members[2] = nil
+			w.start(peer{1, 'a', 2000}, 2)
+			w.run(2 * time.Minute)
+			w.wantActive(4, 1, 6)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothFormats(t, func(w *world) {
+				w.cluster(6, 1000)
+				for host := byte(1); host <= 6; host++ {
+					if m := w.members[host]; host != 2 {
+						w.must(m.Announce(peer{host: 2}, m.out))
+					}
+				}
+				restart(w)
+			})
+		})
+	}
+}
+
+// Rule 6.9.
+func TestAnnouncedSeedCountsAlthoughItWasKnown(t *testing.T) {
+	inBothFormats(t, func(w *world) {
+		w.start(peer{1, 'a', 1000}, 0)
+		m := w.start(peer{2, 'a', 1000}, 0)
+		w.must(m.Apply(w.members[1].State(), false, m.out))
+		w.must(m.Announce(peer{1, 0, 0}, m.out))
+		w.run(time.Minute)
+		w.start(peer{1, 'b', 2000}, 9)
+		w.run(2 * time.Minute)
+		w.wantActive(1, 1, 2)
+	})
+}
+
 // Rules 6.4 and 6.9.
 func TestAnotherClusterMayReuseAnAddress(t *testing.T) {
 	for name, reuse := range map[string]func(*world){
-		"a member takes that of the seed": func(w *world) {
-			w.start(peer{9, 'x', 0}, 0)
-			w.start(peer{1, 'x', 1000}, 9)
-		},
-		"it still waits for its own seed":  func(w *world) { w.start(peer{1, 'x', 2000}, 9) },
 		"a founder takes that of a member": func(w *world) { w.start(peer{3, 'x', 1000}, 0) },
 		"a founder takes that of the seed, and the owners set their seeds": func(w *world) {
 			for _, m := range w.members[2:4] {

@@ -65,8 +65,8 @@ func Draw(seed uint64, m Mix) Plan {
 		s.ownerActions()
 		s.subset()
 	}
-	if seed%16 == 2 { // No later joiner can then find the seed by chance.
-		p.Faults = append(p.Faults, Fault{Name: "seed", Kind: FaultRestart, At: p.For - 1, Nodes: Nodes(0)})
+	if seed%16 == 2 { // All seeds restart together, and no later joiner can find them by chance.
+		p.Faults = append(p.Faults, Fault{Name: "seed", Kind: FaultRestart, At: p.For - 1, Nodes: p.portedSeeds()})
 	} else if p.Ported && nodes > 3 { // A member returns with the record of one that has died meanwhile.
 		p.Faults = append(p.Faults, Fault{Name: "away", Kind: FaultRestartKnown, For: p.For / 2, Nodes: Nodes(1)},
 			Fault{Name: "dies", Kind: FaultCrash, At: period, For: p.For - period, Nodes: Nodes(2)})

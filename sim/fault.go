@@ -346,7 +346,7 @@ func (r *PlanRun) add() *Node {
 	r.plan.Late.install(n)
 	if r.World.ported {
 		n.lives = tiedLives - 1
-		n.Seeds = Nodes(0)
+		n.Seeds = r.plan.portedSeeds()
 	}
 	if n.number%8 != 7 { // one in eight owners has no handler
 		n.Handler = func() swim.BroadcastHandler[ID] { return newOwner(n) }

@@ -11,12 +11,17 @@ func (o *owner) Receive(item []byte, from ID) (swim.Key, bool, error) {
 	return key, isNew, err
 }
 
-// asksSeed reports whether a node will find another because that is its seed. A ported program finds only a founder, and
-// only while it has the record (rule 6.9).
+// portedSeeds returns the one to three seeds that the owners of a ported plan announce to.
+func (p Plan) portedSeeds() Set {
+	count := min(1+int(p.Seed/16%3), max(p.Nodes, 1))
+	return Nodes(0, 1, 2)[:count]
+}
+
+// asksSeed reports whether a node will find another because that is its seed. A ported program does
+// so only while it has the record (rule 6.9).
 func (r *PlanRun) asksSeed(n, seed *Node) bool {
 	isRemembered := swim.Instant(r.promises.bounds.slow.ForgetAfter) > r.World.now.Add(r.promises.about["L3"].Bound) && n.core.Stats().Evicted == 0
-	isFounder := seed.number == 0 && seed.seen.doubted == nil
-	return n.Seeds.Has(seed.number) && (!r.World.ported || (isRemembered && isFounder && r.plan.honest()))
+	return n.Seeds.Has(seed.number) && (!r.World.ported || (isRemembered && r.plan.honest()))
 }
 
 func (n *Node) doubtIfPorted() {

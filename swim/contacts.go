@@ -8,8 +8,8 @@ import (
 
 // contacts decides which addresses are asked for members, and when: lost members, and the addresses
 // that our owner named. These are seeds, and the arguments of [Core.Announce]. A seed stays in the
-// list; another address is asked only until the member there is found. If the owner never sets seeds, the list then
-// remembers the address for as long as it has a record, because the founder of the cluster may restart there (rule 6.9).
+// list. If the owner has set seeds, any other address is asked only until the member there is found.
+// Otherwise it counts as a seed for as long as it has a record (rule 6.9).
 type contacts[ID Identity[ID, Addr], Addr comparable] struct {
 	*env[ID]
 	members *members[ID, Addr]
@@ -30,7 +30,7 @@ type contacts[ID Identity[ID, Addr], Addr comparable] struct {
 type contact[ID any] struct {
 	id       ID
 	seed     bool
-	wasFound bool // It is only remembered.
+	wasFound bool // It stays only while its address has a record.
 }
 
 // maxContacts bounds the list.
@@ -42,17 +42,14 @@ func (c *contacts[ID, Addr]) find(id ID) int {
 }
 
 // has reports whether our owner named the address of an identity, and wants any process there.
-func (c *contacts[ID, Addr]) has(id ID) bool {
-	i := c.find(id)
-	return i >= 0 && !c.list[i].wasFound
-}
+func (c *contacts[ID, Addr]) has(id ID) bool { return c.find(id) >= 0 }
 
 // forgetFound drops the remembered addresses, or only those that have no record any more.
 func (c *contacts[ID, Addr]) forgetFound(all bool) {
 	c.list = slices.DeleteFunc(c.list, func(known contact[ID]) bool { return known.wasFound && (all || c.members.slotOf(known.id) == none) })
 }
 
-// add adds the address of a member that is not active, or returns an error of [Core.Announce].
+// add adds an announced address, or returns an error of [Core.Announce].
 func (c *contacts[ID, Addr]) add(id ID) error {
 	c.forgetFound(len(c.list) >= maxContacts)
 	i := c.find(id)
@@ -61,6 +58,8 @@ func (c *contacts[ID, Addr]) add(id ID) error {
 		return c.drop(DropEcho)
 	case !c.ids.encodable(id):
 		return ErrEncode
+	case active && i < 0 && !c.usesSeeds && len(c.list) < maxContacts:
+		c.list = append(c.list, contact[ID]{id: id, wasFound: true})
 	case active || (i >= 0 && !c.list[i].wasFound):
 	case i >= 0:
 		c.list[i] = contact[ID]{id: id}
@@ -181,7 +180,7 @@ func (c *contacts[ID, Addr]) isAbsent(id ID) bool {
 // isGoneSeed reports whether a contact is a seed whose member is down or has left.
 func (c *contacts[ID, Addr]) isGoneSeed(known contact[ID]) bool {
 	slot, found := c.members.find(known.id.Addr())
-	return known.seed && found && !c.members.at(slot).isActive()
+	return (known.seed || known.wasFound) && found && !c.members.at(slot).isActive()
 }
 
 // drawGoneSeed returns one of these at random.

@@ -11,8 +11,13 @@ import (
 
 // Announce asks an address to let us join. The member there may have any identity.
 // Nothing changes until it answers. The question is repeated, as Config.AnnounceDown
-// says, until the member there is active, or is known as a lost one. Unless you use [Core.SetSeeds],
-// the core also finds a later process there that has announced itself to nobody, such as a restarted seed.
+// says, until the member there is active, or is known as a lost one.
+//
+// Unless you use [Core.SetSeeds], the address then counts as a seed until the core forgets the
+// member there. So a seed that restarts is found again, but any other process that takes its
+// address is joined too, even if it belongs to another cluster. To prevent that, let your
+// runtime or codec drop the packets of other clusters, for example by a name or a key. Or call
+// SetSeeds with an empty list, so that no address is remembered, or use [Core.AnnounceOnce].
 //
 // It returns [ErrLeft] after [Core.Leave] or when we are down for good, [DropEcho] for
 // our own address, [ErrFull] if too many addresses have not answered, and [ErrEncode]

@@ -12,8 +12,8 @@
 //
 // Each of them takes a [Runtime], which is your side of the protocol. The core asks it for
 // the time, and has it send packets, schedule timer events, test ports, and report each
-// [Notification], such as a [Member] that is up or down. examples/runtime implements one
-// in under 100 lines. Most programs want [github.com/selkie-go/selkie.Node] instead, which
+// [Notification], such as a [Member] that is up or down. examples/runtime implements one.
+// Most programs want [github.com/selkie-go/selkie.Node] instead, which
 // is a core with a socket, a clock and a goroutine.
 //
 // [New] takes an identity from [NewID], settings such as [LAN], [WAN] or [Local], and a

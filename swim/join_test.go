@@ -208,6 +208,7 @@ func TestFeedWithNewMembersIsFollowedByAnotherWithoutDigests(t *testing.T) {
 		cfg.Announce = Task{Every: test.every, Num: 4}
 		c := newStill(t, cfg)
 		c.limits.Unsynced = test.unsynced
+		c.contacts.usesSeeds = true // Otherwise rule 6.9 remembers the address.
 		c.Announce(who{"b", 1}, c.out)
 		c.wantThat("an active member is no contact", len(c.contacts.list) == 0)
 		c.hear("b", Header[who]{Message: test.message}, claim(test.member, 1, Alive, 0))
@@ -320,4 +321,17 @@ func TestRememberedAddressesMakeRoomForNewOnes(t *testing.T) {
 		c.know(claim(name, 1, Alive, 0))
 	}
 	c.wantThat("the list is bounded", len(c.contacts.list) <= maxContacts)
+}
+
+// Rule 6.10.
+func TestOnlyAFounderAcceptsTheCallOfAnOlderMember(t *testing.T) {
+	for _, isFounder := range []bool{true, false} {
+		c := newTestCore(t, calm(), "a")
+		if !isFounder {
+			equal(t, "the error", c.Announce(who{"seed", 1}, c.out), nil)
+		}
+		call := Header[who]{Dst: who{"a", 7}, Message: MessageAnnounce, Page: founderPage}
+		equal(t, "the call is accepted", c.hear("b", call) == nil, isFounder)
+		equal(t, "the caller is a member", c.NumActive() == 1, isFounder)
+	}
 }

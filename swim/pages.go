@@ -9,7 +9,7 @@ import "time"
 const (
 	randomPage  = 0 // a random sample
 	firstPage   = 1
-	founderPage = 4095 // No list has it. It marks an announce for a founder (rule 6.9).
+	founderPage = 4095 // No list has it. Release 0.6 calls a founder with it (rule 6.10).
 )
 
 const (

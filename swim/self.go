@@ -53,7 +53,7 @@ func (s *self[ID, Addr]) start(id ID) {
 	s.setIdentity(id)
 }
 
-// noteCluster notes that the owner has connected us to a cluster, so that we are no founder. Rule 6.9.
+// noteCluster notes that the owner has connected us to a cluster, so that we are no founder. Rule 6.10.
 func (s *self[ID, Addr]) noteCluster() { s.hasCluster = true }
 
 // setIdentity begins a new life.
