@@ -37,6 +37,7 @@ type Store struct {
 	badServices uint64 // badServices counts the malformed service tags of other members.
 
 	seed      swim.ID // seed is the member that has let us in, until we ask it for its entries.
+	informed  swim.ID // informed is the latest member that got our metadata without asking.
 	fetching  bool    // over a stream
 	hasCopied bool    // A copy of the metadata has begun.
 }
@@ -150,11 +151,25 @@ var errNoEntries = errors.New("selkie: the member has not answered with its entr
 func (s *Store) Joined() {
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
-			if s.seed = other.ID; s.self.Metadata > 0 {
-				s.loop.LogDropped(s.core.SendState(s.seed, s.names.Own(), s.out))
-			}
+			s.seed = other.ID
+			s.sendOwn(other.ID)
 			return
 		}
+	}
+}
+
+// NoteFeed sends our metadata to a member that has answered our announce. Every seed that has
+// learned of us in this way tells the cluster, and is then asked for our metadata.
+func (s *Store) NoteFeed(from swim.ID) {
+	if from != s.informed {
+		s.sendOwn(from)
+	}
+}
+
+func (s *Store) sendOwn(to swim.ID) {
+	s.informed = to
+	if s.self.Metadata > 0 {
+		s.loop.LogDropped(s.core.SendState(to, s.names.Own(), s.out))
 	}
 }
 
