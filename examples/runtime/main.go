@@ -5,9 +5,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"os"
 	"os/signal"
@@ -19,80 +22,183 @@ import (
 	"github.com/selkie-go/selkie/transport/udp"
 )
 
-// A driver implements swim.Runtime. The core calls these methods, so they must not call it back.
+// A driver connects a core to a socket and a clock. Its exported methods implement swim.Runtime.
+// The core calls them while it handles an input, so they must not call the core back.
 type driver struct {
-	mu     sync.Mutex // guards core
-	core   *swim.Core[swim.ID, swim.Addr]
 	conn   *udp.Conn
 	began  time.Time
 	notify func(swim.Notification[swim.ID])
+
+	mu        sync.Mutex // The core is not safe for concurrent use.
+	core      *swim.Core[swim.ID, swim.Addr]
+	isStopped bool
 }
 
-func (d *driver) Now() swim.Instant           { return swim.Instant(time.Since(d.began)) }
-func (d *driver) SendTo(to swim.ID, p []byte) { _ = d.conn.WriteTo(p, to.Addr().AddrPort()) } // copy p to send it later
-func (d *driver) SubmitAfter(event swim.Timer[swim.ID], after time.Duration) {
-	time.AfterFunc(after, func() { d.input(func() { _ = d.core.HandleTimer(event, d) }) })
+// Now returns the time on a monotonic clock.
+func (d *driver) Now() swim.Instant {
+	return swim.Instant(time.Since(d.began))
 }
-func (d *driver) Notify(n swim.Notification[swim.ID]) {
-	if d.notify(n); n.Kind == swim.NotifyDefunct {
-		d.conn.Close() // we have left, so run returns
+
+// SendTo sends a packet. The core reuses the buffer, so copy the packet if you send it later.
+func (d *driver) SendTo(to swim.ID, packet []byte) {
+	if err := d.conn.WriteTo(packet, to.Addr().AddrPort()); err != nil {
+		slog.Debug("a packet was not sent", "to", to, "error", err) // The protocol copes with losses.
 	}
 }
 
-// Dial tests whether a silent member's port is closed. It may do nothing: the core then waits longer.
+// SubmitAfter hands a timer event back to the core after a delay.
+func (d *driver) SubmitAfter(event swim.Timer[swim.ID], after time.Duration) {
+	time.AfterFunc(after, func() {
+		err := d.input(func() error {
+			return d.core.HandleTimer(event, d)
+		})
+		if err != nil {
+			slog.Debug("a timer had no effect", "error", err)
+		}
+	})
+}
+
+// Notify reports an event, such as a member that is up or down.
+func (d *driver) Notify(n swim.Notification[swim.ID]) {
+	d.notify(n)
+	if n.Kind == swim.NotifyDefunct {
+		d.conn.Close() // This member has left, and closing the socket ends run.
+	}
+}
+
+// Dial tests whether the port of a silent member is closed, which proves that its process is gone.
+// A runtime may do nothing here. The core then waits longer before it declares the member down.
 func (d *driver) Dial(to swim.ID) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		if d.conn.Refused(ctx, nil, to.Addr().AddrPort()) {
-			d.input(func() { d.core.HandleDial(to, swim.DialRefused, d) })
+		if !d.conn.Refused(ctx, nil, to.Addr().AddrPort()) {
+			return
 		}
+		_ = d.input(func() error { // This input cannot fail.
+			d.core.HandleDial(to, swim.DialRefused, d)
+			return nil
+		})
 	}()
 }
 
-// input makes one call of the core at a time, and none after run has returned.
-func (d *driver) input(call func()) {
+// input makes one call of the core at a time, and none after stop.
+func (d *driver) input(call func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.core != nil {
-		call()
+	if d.isStopped {
+		return nil
 	}
+	return call()
 }
 
-// run is a member until ctx ends. Then it leaves the cluster and closes conn.
-func run(ctx context.Context, conn *udp.Conn, seeds []string, notify func(swim.Notification[swim.ID])) {
-	d := &driver{conn: conn, began: time.Now(), notify: notify}
-	self := must(swim.NewID(conn.LocalAddr(), uint64(d.began.Unix())))
-	d.core = must(swim.New(self, swim.LAN(10), foca.Postcard(), rand.New(rand.NewPCG(rand.Uint64(), 0))))
-	defer d.input(func() { d.core = nil })
-	var ids []swim.ID
-	for _, seed := range seeds {
-		ids = append(ids, must(swim.NewID(must(netip.ParseAddrPort(seed)), 0))) // generation 0 is any process there
-	}
-	d.input(func() { _ = d.core.SetSeeds(ids, d) }) // The core keeps calling each seed that is not an active member.
-	defer context.AfterFunc(ctx, func() { d.input(func() { _ = d.core.Leave(d) }) })()
-	for packet := make([]byte, 1<<16); ; {
-		n, _, err := conn.ReadFrom(packet)
-		if err != nil {
-			return // conn is closed
-		}
-		d.input(func() { _ = d.core.HandleData(packet[:n], d) }) // the core counts what it drops
-	}
+// stop makes the driver ignore the timers that are still running.
+func (d *driver) stop() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isStopped = true
 }
 
-func must[T any](value T, err error) T {
+// leave tells the other members that this one leaves. NotifyDefunct follows when some have answered.
+func (d *driver) leave() {
+	err := d.input(func() error {
+		return d.core.Leave(d)
+	})
 	if err != nil {
-		log.Fatal(err)
+		slog.Warn("this member cannot leave", "error", err)
 	}
-	return value
+}
+
+// receive hands each packet to the core, until the socket is closed.
+func (d *driver) receive() error {
+	buffer := make([]byte, 1<<16)
+	for {
+		size, from, err := d.conn.ReadFrom(buffer)
+		if errors.Is(err, net.ErrClosed) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		err = d.input(func() error {
+			return d.core.HandleData(buffer[:size], d)
+		})
+		if err != nil {
+			slog.Debug("a packet was dropped", "from", from, "error", err) // Anybody can send us one.
+		}
+	}
+}
+
+// run is a member of a cluster until ctx ends. Then it leaves the cluster and closes conn.
+func run(ctx context.Context, conn *udp.Conn, seeds []swim.ID, notify func(swim.Notification[swim.ID])) error {
+	defer conn.Close()
+	began := time.Now()
+
+	// The generation tells this process from earlier ones at the same address.
+	self, err := swim.NewID(conn.LocalAddr(), uint64(began.Unix()))
+	if err != nil {
+		return err
+	}
+	const expectedMembers = 10
+	random := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
+	core, err := swim.New(self, swim.LAN(expectedMembers), foca.Postcard(), random)
+	if err != nil {
+		return err
+	}
+	d := &driver{conn: conn, began: began, notify: notify, core: core}
+	defer d.stop()
+
+	// The core keeps calling each seed that is not an active member.
+	err = d.input(func() error {
+		return core.SetSeeds(seeds, d)
+	})
+	if err != nil {
+		return err
+	}
+	cancelLeave := context.AfterFunc(ctx, d.leave)
+	defer cancelLeave()
+	return d.receive()
+}
+
+// parseSeeds returns an identity for each address. The generation 0 stands for any process there.
+func parseSeeds(addrs []string) ([]swim.ID, error) {
+	var seeds []swim.ID
+	for _, text := range addrs {
+		addr, err := netip.ParseAddrPort(text)
+		if err != nil {
+			return nil, fmt.Errorf("the seed %q: %w", text, err)
+		}
+		seed, err := swim.NewID(addr, 0)
+		if err != nil {
+			return nil, fmt.Errorf("the seed %q: %w", text, err)
+		}
+		seeds = append(seeds, seed)
+	}
+	return seeds, nil
 }
 
 func main() {
 	if len(os.Args) < 2 || os.Args[1] == "-h" {
 		log.Fatal("usage: runtime IP:PORT [SEED-IP:PORT...]")
 	}
+	addr, err := netip.ParseAddrPort(os.Args[1])
+	if err != nil {
+		log.Fatalf("the address %q: %v", os.Args[1], err)
+	}
+	seeds, err := parseSeeds(os.Args[2:])
+	if err != nil {
+		log.Fatal(err)
+	}
+	conn, err := udp.Listen(addr)
+	if err != nil {
+		log.Fatal(err)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	conn := must(udp.Listen(must(netip.ParseAddrPort(os.Args[1]))))
-	run(ctx, conn, os.Args[2:], func(n swim.Notification[swim.ID]) { fmt.Println(n) })
+	err = run(ctx, conn, seeds, func(n swim.Notification[swim.ID]) {
+		fmt.Println(n)
+	})
+	stop()
+	if err != nil {
+		log.Fatal(err)
+	}
 }

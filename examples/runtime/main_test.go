@@ -24,14 +24,24 @@ func start(t *testing.T, seeds ...string) *member {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { conn.Close() })
 	ctx, leave := context.WithCancel(t.Context())
 	t.Cleanup(leave)
 	m := &member{conn, leave, make(chan swim.Notification[swim.ID], 1000)}
+	ids, err := parseSeeds(seeds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := make(chan error, 1)
 	go func() {
 		defer close(m.notifications)
-		run(ctx, conn, seeds, func(n swim.Notification[swim.ID]) { m.notifications <- n })
+		result <- run(ctx, conn, ids, func(n swim.Notification[swim.ID]) { m.notifications <- n })
 	}()
+	t.Cleanup(func() {
+		conn.Close()
+		if err := <-result; err != nil {
+			t.Error(err)
+		}
+	})
 	return m
 }
 
