@@ -91,6 +91,7 @@ func OwnCertificate(cause Kind) Kind {
 // members or services.
 var (
 	MembersDown      = Kind{AreaMembers, Warning, "", "'selkie why MEMBER' has the cause; 'selkie remove MEMBER' removes one that is gone for good"}
+	SharedName       = Kind{AreaMembers, Warning, "", "give each member its own --name; cloned machines may have the same host name or configuration"}
 	MembersSuspected = Kind{AreaMembers, Warning, "", "'selkie why MEMBER' has the cause"}
 	NobodyReached    = Kind{AreaMembers, Outage, "", "check this machine's network and key; if the others are gone for good, run 'selkie remove MEMBER'"}
 	MembersWell      = Kind{AreaMembers, OK, "", ""}

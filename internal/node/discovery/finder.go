@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -122,6 +123,10 @@ const (
 
 // sourcesOf checks seeds and sources. A seed becomes a source that always returns it.
 func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, error) {
+	// A list of only empty seeds is refused below, because it may come from a variable that is not set.
+	if given := slices.DeleteFunc(slices.Clone(seeds), isBlank); len(given)+len(sources) > 0 {
+		seeds = given
+	}
 	if isStrict && len(seeds) > seedset.MaxSeeds {
 		return nil, fmt.Errorf("Seeds: a strict bootstrap has to ask all seeds, and allows at most %d", seedset.MaxSeeds)
 	}
@@ -143,6 +148,8 @@ func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, erro
 	}
 	return all, nil
 }
+
+func isBlank(seed string) bool { return strings.TrimSpace(seed) == "" }
 
 func fixedSource(seed string) Source {
 	return Source{Name: seed, Find: func(context.Context) ([]string, error) { return []string{seed}, nil }}

@@ -32,6 +32,12 @@ func members(e *Evidence) (found []Finding) {
 	}
 	add(concern.MembersDown, "down", byState[selkie.Down])
 	add(concern.MembersSuspected, "suspect", byState[selkie.Suspect])
+	byName := e.livingByName()
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		if len(byName[name]) > 1 {
+			add(concern.SharedName, "several members have one name", byName[name])
+		}
+	}
 	var silent, others []string
 	byProblem := make(map[string][]string)
 	own, _ := e.own()
@@ -54,6 +60,22 @@ func members(e *Evidence) (found []Finding) {
 		add(concern.OfProblem(kind).WithRemedy("run 'selkie doctor' or 'selkie info' there for the cause"), fmt.Sprintf("the problem %q", kind), byProblem[kind])
 	}
 	return access.OrFine(found, "%s alive", cli.CountOf(len(byState[selkie.Alive]), "member is", "members are"))
+}
+
+// livingByName returns the addresses of the named members that have answered the survey. A member
+// that has moved may still be listed as alive at its old address, but does not answer there.
+func (e *Evidence) livingByName() map[string][]string {
+	hasAnswered := make(map[string]bool)
+	for _, a := range e.surveys() {
+		hasAnswered[a.Addr] = true
+	}
+	byName := make(map[string][]string)
+	for _, m := range e.Members {
+		if at := m.Addr().String(); m.Name() != "" && hasAnswered[at] {
+			byName[m.Name()] = append(byName[m.Name()], at)
+		}
+	}
+	return byName
 }
 
 // own returns the answer of the agent itself.

@@ -62,6 +62,9 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 			e.Answers[3] = Answer{MemberRef: e.Answers[3].MemberRef, Error: "no"}
 			e.Keys.Keys[0].Missing, e.Versions[at(3)] = []client.MemberRef{e.Answers[3].MemberRef}, ""
 		},
+		`warn members: several members have one name: m1 .*10.0.0.1:.*, m1 .*10.0.0.2:`: func(e *Evidence) {
+			assert.Must(t, json.Unmarshal(fmt.Appendf(nil, `{"name":"m1","addr":%q,"generation":1,"state":"alive"}`, at(2)), &e.Members[2]))
+		},
 		`warn members: a different list .*: m1 `:   func(e *Evidence) { e.Answers[1].Digest++ },
 		`fail members: the problem "storage": m2 `: func(e *Evidence) { e.Answers[2].Problems = []string{"storage"} },
 
