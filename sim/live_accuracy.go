@@ -174,7 +174,8 @@ func (m *observer) there() bool {
 }
 
 // justReused reports whether a process began within some periods, under the identity of an earlier one.
+// An identity that ties counts too, because the others cannot tell that it is a later one.
 func (c *reporter) justReused(n *Node, periods time.Duration) bool {
 	a := c.of(n)
-	return a.reused && c.w.now.Sub(a.started) < periods*c.promises.bounds.slow.Period
+	return (a.reused || a.ties) && c.w.now.Sub(a.started) < periods*c.promises.bounds.slow.Period
 }

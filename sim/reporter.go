@@ -31,6 +31,7 @@ type nodeHistory struct {
 	left    bool
 	newest  uint32 // the highest life of the address so far
 	reused  bool   // the process reuses an earlier identity
+	ties    bool   // its identity ties with the latest earlier one
 	probing rounds
 
 	leftCalm swim.Instant // when it left a calm cluster, if it did
@@ -69,6 +70,7 @@ func (c *reporter) began(n *Node) {
 // noteLife records the life of a process.
 func (a *nodeHistory) noteLife(life uint32) {
 	a.reused = life <= a.newest
+	a.ties = ID{Life: life}.rank() == ID{Life: a.newest}.rank()
 	a.newest = max(a.newest, life)
 }
 
