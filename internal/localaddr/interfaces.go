@@ -16,6 +16,23 @@ type Interface struct {
 	Floating []netip.Addr
 }
 
+// A Detail says what a list of interfaces has to include.
+type Detail uint8
+
+// On a host with many containers, the names and states cost far more than the addresses.
+const (
+	WithNames Detail = iota
+	OnlyAddrs        // The names and states may be missing, and so may interfaces without an address.
+)
+
+// add adds an address with the length of its prefix.
+func (i *Interface) add(ip netip.Addr, prefix int) {
+	i.Addrs = append(i.Addrs, ip)
+	if prefix == ip.BitLen() {
+		i.Floating = append(i.Floating, ip)
+	}
+}
+
 // An address is an IP address of an interface.
 type address struct {
 	ip         netip.Addr
@@ -85,7 +102,7 @@ func (m Machine) inSubnet(s string, bound netip.Addr) (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("%.80q is not a subnet such as 10.0.0.0/8 or fd00::/64", s)
 	}
-	interfaces, err := m.Interfaces()
+	interfaces, err := m.Interfaces(WithNames)
 	if err != nil {
 		return netip.Addr{}, absent("%q: the interfaces cannot be listed: %w", s, err)
 	}

@@ -20,7 +20,7 @@ type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
 // A Machine knows its interfaces, and the addresses of names.
 type Machine struct {
-	Interfaces func() ([]Interface, error)
+	Interfaces func(Detail) ([]Interface, error)
 	Lookup     Lookup
 	IsListed   func(ctx context.Context, host string) bool // the hosts file has it
 }
@@ -85,7 +85,7 @@ func (m Machine) find(ctx context.Context, s string, preset netip.AddrPort, boun
 
 // named returns the addresses of a host or an interface. s is the whole setting.
 func (m Machine) named(ctx context.Context, s, name string, bound netip.Addr) ([]netip.Addr, error) {
-	all, _ := m.Interfaces() // host names work where the interfaces cannot be listed
+	all, _ := m.Interfaces(WithNames) // host names work where the interfaces cannot be listed
 	i := slices.IndexFunc(all, func(i Interface) bool { return i.Name == name })
 	if i >= 0 && !m.isHostToo(ctx, name, all) {
 		ip, err := all[i].address(bound)
@@ -134,13 +134,16 @@ func (m Machine) isHostToo(ctx context.Context, name string, all []Interface) bo
 
 // Has reports whether an address is one of this machine. It is true if the interfaces cannot be listed.
 func (m Machine) Has(ip netip.Addr) bool {
-	all, err := m.Interfaces()
-	return err != nil || ip.IsUnspecified() || ip.IsLoopback() || has(all, ip)
+	if ip.IsUnspecified() || ip.IsLoopback() {
+		return true
+	}
+	all, err := m.Interfaces(OnlyAddrs)
+	return err != nil || has(all, ip)
 }
 
 // Addresses names the addresses of the machine, apart from loopback and link-local ones.
 func (m Machine) Addresses() string {
-	all, _ := m.Interfaces() // without them it has no address to name
+	all, _ := m.Interfaces(WithNames) // without them it has no address to name
 	return list(slices.DeleteFunc(addressesOf(all), func(a address) bool { return a.ip.IsLoopback() || a.ip.IsLinkLocalUnicast() }))
 }
 

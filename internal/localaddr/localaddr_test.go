@@ -36,7 +36,7 @@ func example() Machine {
 		"eth0": ips("198.51.100.1"), // of a name server that answers to any name
 	}
 	return Machine{
-		Interfaces: func() ([]Interface, error) { return all, nil },
+		Interfaces: func(Detail) ([]Interface, error) { return all, nil },
 		IsListed:   func(_ context.Context, host string) bool { return host == "nat" },
 		Lookup: func(_ context.Context, host string) ([]netip.Addr, error) {
 			if hosts[host] == nil {
@@ -141,7 +141,7 @@ func TestFloatingAddressIsIgnoredBesideASingleOtherOne(t *testing.T) {
 		floating := ips(strings.Fields(c.floating)...)
 		eth0 := Interface{Name: "eth0", IsUp: true, Addrs: ips(strings.Fields(c.floating + " " + c.fixed)...), Floating: floating}
 		m := example()
-		m.Interfaces = func() ([]Interface, error) { return []Interface{eth0}, nil }
+		m.Interfaces = func(Detail) ([]Interface, error) { return []Interface{eth0}, nil }
 		if got := fmt.Sprint(m.Bind(t.Context(), c.typed)); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %s", c, got)
 		}

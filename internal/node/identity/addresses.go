@@ -37,7 +37,7 @@ func ThisMachine() localaddr.Machine {
 func MachineOf(hooks testhook.Hooks) localaddr.Machine {
 	m := ThisMachine()
 	if hooks.Interfaces != nil {
-		m.Interfaces = hooks.Interfaces
+		m.Interfaces = func(localaddr.Detail) ([]localaddr.Interface, error) { return hooks.Interfaces() }
 	}
 	return m
 }

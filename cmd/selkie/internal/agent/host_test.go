@@ -20,7 +20,7 @@ func machineWith(addrs string) localaddr.Machine {
 		eth0.Addrs = append(eth0.Addrs, netip.MustParseAddr(addr))
 	}
 	return localaddr.Machine{
-		Interfaces: func() ([]localaddr.Interface, error) { return []localaddr.Interface{eth0}, nil },
+		Interfaces: func(localaddr.Detail) ([]localaddr.Interface, error) { return []localaddr.Interface{eth0}, nil },
 		Lookup:     func(context.Context, string) ([]netip.Addr, error) { return nil, nil },
 		IsListed:   func(context.Context, string) bool { return false },
 	}
