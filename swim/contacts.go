@@ -44,6 +44,12 @@ func (c *contacts[ID, Addr]) find(id ID) int {
 // has reports whether our owner named the address of an identity, and wants any process there.
 func (c *contacts[ID, Addr]) has(id ID) bool { return c.find(id) >= 0 }
 
+// isRemembered reports whether an address counts as a seed only because our owner once announced us there.
+func (c *contacts[ID, Addr]) isRemembered(id ID) bool {
+	i := c.find(id)
+	return i >= 0 && c.list[i].wasFound
+}
+
 // forgetFound drops the remembered addresses, or only those that have no record any more.
 func (c *contacts[ID, Addr]) forgetFound(all bool) {
 	c.list = slices.DeleteFunc(c.list, func(known contact[ID]) bool { return known.wasFound && (all || c.members.slotOf(known.id) == none) })
@@ -180,7 +186,7 @@ func (c *contacts[ID, Addr]) isAbsent(id ID) bool {
 // isGoneSeed reports whether a contact is a seed whose member is down or has left.
 func (c *contacts[ID, Addr]) isGoneSeed(known contact[ID]) bool {
 	slot, found := c.members.find(known.id.Addr())
-	return (known.seed || known.wasFound) && found && !c.members.at(slot).isActive()
+	return known.seed && found && !c.members.at(slot).isActive()
 }
 
 // drawGoneSeed returns one of these at random.

@@ -17,7 +17,8 @@ import (
 // member there. So a seed that restarts is found again, but any other process that takes its
 // address is joined too, even if it belongs to another cluster. To prevent that, let your
 // runtime or codec drop the packets of other clusters, for example by a name or a key. Or call
-// SetSeeds with an empty list, so that no address is remembered, or use [Core.AnnounceOnce].
+// SetSeeds with an empty list, so that no address is remembered, or use [Core.AnnounceOnce]. These two
+// do not help in foca's format, where every process accepts every announce.
 //
 // It returns [ErrLeft] after [Core.Leave] or when we are down for good, [DropEcho] for
 // our own address, [ErrFull] if too many addresses have not answered, and [ErrEncode]
@@ -44,7 +45,7 @@ func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
 }
 
 // AnnounceOnce asks one process to let us join, and does not repeat that. Unlike [Core.Announce], it is not answered by
-// another process that has taken the address, which may belong to another cluster.
+// another process that has taken the address, which may belong to another cluster, except in foca's format.
 func (c *Core[ID, Addr]) AnnounceOnce(to ID, rt Runtime[ID]) error {
 	c.begin(rt)
 	defer c.end()

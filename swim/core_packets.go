@@ -152,7 +152,7 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 	case MessageIndirectAck:
 		return c.relays.handleIndirectAck(h, r)
 	case MessageAnnounce:
-		if h.SrcState == Left || h.Page == founderPage {
+		if h.SrcState == Left || h.Page == noPage {
 			return nil // It takes back that it wanted to join, or asks for no list.
 		}
 		if err := c.join.sendFeed(sender, h.Page, size); err != nil {

@@ -24,7 +24,7 @@ const (
 func (h *holds[ID, Addr]) planCalls(r *record[ID]) {
 	h.calls = slices.DeleteFunc(h.calls, func(c seedCall[ID]) bool { return c.id == r.id })
 	grace := h.suspicions.grace()
-	if grace == 0 || len(h.calls)+2 > maxSeedCalls || !h.contacts.has(r.id) {
+	if grace == 0 || len(h.calls)+2 > maxSeedCalls || !h.contacts.has(r.id) || h.contacts.isRemembered(r.id) {
 		return
 	}
 	h.calls = append(h.calls, seedCall[ID]{r.id, h.now.Add(grace / 2)}, seedCall[ID]{r.id, h.now.Add(grace - min(grace/6, lastCall))})

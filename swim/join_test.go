@@ -330,7 +330,7 @@ func TestOnlyAFounderAcceptsTheCallOfAnOlderMember(t *testing.T) {
 		if !isFounder {
 			equal(t, "the error", c.Announce(who{"seed", 1}, c.out), nil)
 		}
-		call := Header[who]{Dst: who{"a", 7}, Message: MessageAnnounce, Page: founderPage}
+		call := Header[who]{Dst: who{"a", 7}, Message: MessageAnnounce, Page: noPage}
 		equal(t, "the call is accepted", c.hear("b", call) == nil, isFounder)
 		equal(t, "the caller is a member", c.NumActive() == 1, isFounder)
 	}

@@ -7,9 +7,9 @@ import "time"
 // by one place in a period. Gossip tells of members that are missed by that, or join
 // meanwhile.
 const (
-	randomPage  = 0 // a random sample
-	firstPage   = 1
-	founderPage = 4095 // No list has it. Release 0.6 calls a founder with it (rule 6.10).
+	randomPage = 0 // a random sample
+	firstPage  = 1
+	noPage     = 4095 // No list has it. It marks an announce that needs no answer (rule 6.9).
 )
 
 const (

@@ -150,7 +150,7 @@ func (s *self[ID, Addr]) isForUs(h *Header[ID]) bool {
 		return true
 	}
 	_, known := s.members.findID(h.Src)
-	return known || (h.Message == MessageAnnounce && h.Page == founderPage && !s.hasCluster)
+	return known || (h.Message == MessageAnnounce && h.Page == noPage && !s.hasCluster)
 }
 
 // maxJump is how far an incarnation or metadata version about us may lie above our own.

@@ -1,6 +1,9 @@
 // Runtime drives a swim.Core over UDP, in foca's format. Give it its own address, then any seeds:
 //
+//	go run ./examples/runtime 127.0.0.1:8000
 //	go run ./examples/runtime 127.0.0.1:8001 127.0.0.1:8000
+//
+// Each process prints its notifications. After Ctrl-C it leaves, and its last one is "defunct".
 package main
 
 import (
@@ -14,6 +17,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"time"
 
@@ -148,7 +152,8 @@ func run(ctx context.Context, conn *udp.Conn, seeds []swim.ID, notify func(swim.
 	d := &driver{conn: conn, began: began, notify: notify, core: core}
 	defer d.stop()
 
-	// The core keeps calling each seed that is not an active member.
+	// The core keeps calling each seed that is not an active member. Core.Announce is the closer
+	// equivalent of foca's announce, and takes one address at a time.
 	err = d.input(func() error {
 		return core.SetSeeds(seeds, d)
 	})
@@ -178,7 +183,7 @@ func parseSeeds(addrs []string) ([]swim.ID, error) {
 }
 
 func main() {
-	if len(os.Args) < 2 || os.Args[1] == "-h" {
+	if len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-") {
 		log.Fatal("usage: runtime IP:PORT [SEED-IP:PORT...]")
 	}
 	addr, err := netip.ParseAddrPort(os.Args[1])

@@ -145,7 +145,7 @@ func (r *Tracker) WhyUnjoined() error {
 	case joining.SeedsAreSilent:
 		return errors.New(r.cfg.Discovery.ExplainSearch() + "; to run alone, start this member without seeds")
 	case joining.MembersAreSilent:
-		return errors.New("no member of the saved state has answered; to run alone, remove the members that are down")
+		return errors.New("no member of the saved state has answered; to run alone, remove those members once they are down")
 	case joining.CatchingUp:
 		return errors.New("a member has just answered, and its members and maps have not arrived yet")
 	default:
