@@ -3,6 +3,7 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,18 +26,23 @@ func TestMembersArriveWithTheirTags(t *testing.T) {
 		seeds := 1 + (i+1)%3
 		t.Run(fmt.Sprint(size, " nodes, ", pause, " apart, ", seeds, " seeds"), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { startAndWantTags(t, size, seeds, pause) })
+			synctest.Test(t, func(t *testing.T) { startAndWantTags(t, size, seeds, pause, "web") })
 		})
 	}
 }
 
-func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration) {
+func TestLargeTagsReachEverySeedInTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { startAndWantTags(t, 22, 3, 50*time.Millisecond, strings.Repeat("w", 2500)) })
+}
+
+func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration, role string) {
 	network := nodetest.NewSimulatedLAN()
 	addrs := []string{parttest.Addr(0), parttest.Addr(1), parttest.Addr(2)}
 	var recorders []*nodetest.Recorder
 	for i := range size {
 		n := nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(addrs[:seeds]...), func(c *selkie.Config) {
-			c.Tags = map[string]string{"role": "web"}
+			c.Tags = map[string]string{"role": role}
 		})
 		recorders = append(recorders, nodetest.Record(t, n))
 		time.Sleep(pause)

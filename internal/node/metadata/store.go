@@ -36,10 +36,11 @@ type Store struct {
 
 	badServices uint64 // badServices counts the malformed service tags of other members.
 
-	seed      swim.ID // seed is the member that has let us in, until we ask it for its entries.
-	informed  swim.ID // informed is the latest member that got our metadata without asking.
-	fetching  bool    // over a stream
-	hasCopied bool    // A copy of the metadata has begun.
+	seed       swim.ID // seed is the member that has let us in, until we ask it for its entries.
+	informed   swim.ID // informed is the latest member that got our metadata without asking.
+	pushesLeft int
+	fetching   bool // over a stream
+	hasCopied  bool // A copy of the metadata has begun.
 }
 
 // A Config configures a store. Its functions are called on the loop, except for ExchangeMapItem.
@@ -152,6 +153,7 @@ func (s *Store) Joined() {
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
 			s.seed = other.ID
+			s.pushesLeft = maxPushes
 			s.sendOwn(other.ID)
 			return
 		}
@@ -161,9 +163,35 @@ func (s *Store) Joined() {
 // NoteFeed sends our metadata to a member that has answered our announce. Every seed that has
 // learned of us in this way tells the cluster, and is then asked for our metadata.
 func (s *Store) NoteFeed(from swim.ID) {
-	if from != s.informed {
+	switch own := s.names.Own(); {
+	case from == s.informed:
+	case len(own) > s.core.MaxPayload():
+		s.push(from, own)
+	default:
 		s.sendOwn(from)
 	}
+}
+
+// maxPushes limits the streams that a joining node opens to send metadata that fits into no packet.
+// That suffices for a usual list of seeds, and spares a cluster in which every member is one.
+const maxPushes = 4
+
+// push sends our metadata over a stream. The first seed does not need that, because it gets it with the copy.
+//
+// TODO: If dozens of members with such metadata start at the same instant, their copies are
+// incomplete, and a few are still reported without it, in about one start of 30.
+func (s *Store) push(to swim.ID, own []byte) {
+	s.informed = to
+	if s.cfg.Streams == nil || s.pushesLeft == 0 {
+		return
+	}
+	s.pushesLeft--
+	self := s.core.Self().ID
+	s.loop.Go(func() {
+		if err := AskForItems(s.loop.Context(), s.cfg.Streams, self, to, [][]byte{own}, s.TakeItems); err != nil {
+			s.loop.Log().Debug("our tags were not sent, so the member will ask for them", "member", to.Addr(), "error", err)
+		}
+	})
 }
 
 func (s *Store) sendOwn(to swim.ID) {
