@@ -36,6 +36,8 @@ func init() {
 	insight.Problems = func(node any) []concern.Problem { return node.(*Node).problems.Current(time.Now()) }
 	insight.FactsOf = func(member any) catalog.Member { return member.(Member).facts() }
 	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
+	insight.KeyOf = func(m any, key string) any { return mapKey{m.(*Map), key} }
+	insight.EndpointsVersion = func(node any) any { return node.(*Node).endpointsVersion() }
 	insight.FenceOf = func(node any, service string) catalog.Fence {
 		members := node.(*Node).members
 		return members.services.of(members.view()).presentFence(service)

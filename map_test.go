@@ -37,7 +37,7 @@ func TestMapMayChangeWhileItIsRead(t *testing.T) {
 	for _, key := range []string{"a", "b"} {
 		m.change(&replica.Entry{Key: key, Value: []byte{}})
 	}
-	w := m.subscribe()
+	w := m.subscribe(nil)
 	for _, key := range []string{"a", "b"} {
 		e, _ := m.take(w)
 		assert.Equal(t, "first keys of a watcher", e.Key, key)

@@ -122,6 +122,21 @@ func (n *Node) resolution() (*resolution, error) {
 	return r, nil
 }
 
+// An endpointsVersion has all that the answers of a resolution depend on.
+type endpointsVersion struct {
+	listing      *listing
+	knowledge    insight.Knowledge
+	knowsCluster bool
+}
+
+func (n *Node) endpointsVersion() endpointsVersion {
+	r, err := n.resolution()
+	if err != nil {
+		return endpointsVersion{knowledge: insight.None}
+	}
+	return endpointsVersion{listing: r.listing, knowledge: r.report.Knowledge, knowsCluster: r.report.Why == nil}
+}
+
 // reportForCallers is like report, except that a node that has left still trusts its member list, because the
 // application may have calls to finish. It runs on the event loop.
 func (n *Node) reportForCallers() insight.Report {
@@ -158,7 +173,7 @@ func (r *resolution) resolve(name string) (EndpointSet, error) {
 func (l *listing) endpointsOf(name string) EndpointSet {
 	choice, ok := l.sets.Load(name)
 	if !ok {
-		offers := l.index.byName[name]
+		offers := l.index.offersOf(name)
 		if offers == nil {
 			return EndpointSet{}
 		}
@@ -259,7 +274,15 @@ type pingDirectory struct {
 
 func (d pingDirectory) index() *serviceIndex { return d.members.services.of(d.members.view()) }
 
-func (d pingDirectory) hasServices() bool { return len(d.index().byName) > 0 }
+// hasServices does not use the index, which would keep an old view in the memory of a node without services.
+func (d pingDirectory) hasServices() bool {
+	for m := range d.members.view().all() {
+		if m.mayOffer() {
+			return true
+		}
+	}
+	return false
+}
 
 // Status implements [pinger.Directory].
 func (d pingDirectory) Status(at swim.Addr) pinger.Status {

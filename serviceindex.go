@@ -2,19 +2,17 @@ package selkie
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
-	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // A serviceCache caches the service index of the most recently queried view. It is safe for concurrent use.
 type serviceCache struct{ latest atomic.Pointer[serviceIndex] }
 
-// of returns the index of a view. It reads only the pages that the latest index does not have.
+// of returns the index of a view. It decodes only the members that have changed since the latest index.
 func (c *serviceCache) of(v *view) *serviceIndex {
 	latest := c.latest.Load()
 	if latest == nil {
@@ -22,28 +20,35 @@ func (c *serviceCache) of(v *view) *serviceIndex {
 	} else if latest.view == v {
 		return latest
 	}
-	x := newServiceIndex(v, mapPages(v, latest.view, latest.pages, offersOfPage))
+	x := &serviceIndex{
+		view:    v,
+		pages:   mapPages(v, latest.view, latest.pages, latest.nextPage),
+		census:  sync.OnceValue(v.census),
+		holders: sync.OnceValue(v.holders),
+	}
 	c.latest.Store(x)
 	return x
 }
 
-// A serviceIndex has the offers of the members of a view that are not drained. It never changes.
+// A serviceIndex has the offers of the members of a view that are not drained. It collects those of
+// a service when they are first needed, and its answers never change.
 type serviceIndex struct {
 	view    *view
-	pages   [][]pageOffers     // There is one element for each page of the view.
-	byName  map[string]*offers // The keys are NAME and each LABEL.NAME.
+	pages   []*servicePage // There is one element for each page of the view.
+	byName  sync.Map       // It maps NAME and LABEL.NAME to their *offers.
 	census  func() catalog.Census
 	holders func() map[string][]catalog.Member
 }
 
-// pageOffers are the offers of one service in one page.
-type pageOffers struct {
-	name    string
-	members []*Member  // The active members that offer the service.
-	healthy []Endpoint // The endpoints without a failure, whether or not their members are active.
-
-	indexOnce sync.Once
-	index     rendezvous.Page // The cached index is valid only if no member shares its name.
+// nextPage indexes a page of a later view, and reuses the instances of the members that x has decoded.
+func (x *serviceIndex) nextPage(members []Member) *servicePage {
+	return newServicePage(members, func(m *Member) []instance {
+		p, i, found := x.view.search(m.ID.Addr())
+		if found && x.view.pages[p][i].metadata == m.metadata {
+			return x.pages[p].instances[i]
+		}
+		return m.instances()
+	})
 }
 
 // offers combines the offers of one service from all pages. Its functions compute their results once.
@@ -55,60 +60,36 @@ type offers struct {
 	owners  func() *ownerIndex
 }
 
-func offersOfPage(page []Member) (all []pageOffers) {
-	places := make(map[string]int)
-	for i := range page {
-		m := &page[i]
-		if !strings.Contains(string(m.metadata), servicetag.CommonPrefix) { // This is much faster than decoding the tags.
-			continue
-		}
-		if _, isDrained := m.Drained(); isDrained {
-			continue
-		}
-		for name, s := range m.selectable() {
-			at, ok := places[name]
-			if !ok {
-				at = len(all)
-				places[name] = len(all)
-				all = append(all, pageOffers{name: name})
-			}
-			o := &all[at]
-			if m.State.Active() && (len(o.members) == 0 || o.members[len(o.members)-1] != m) { // A member may have several instances.
-				o.members = append(o.members, m)
-			}
-			if s.Failure == "" {
-				o.healthy = append(o.healthy, Endpoint{Addr: s.Addr, Labels: s.Labels, member: m, token: s.Token})
-			}
+// offersOf returns the offers that NAME or LABEL.NAME selects, or nil if there are none.
+func (x *serviceIndex) offersOf(name string) *offers {
+	if known, ok := x.byName.Load(name); ok {
+		return known.(*offers)
+	}
+	var parts []*pageOffers
+	var places []int
+	for at, page := range x.pages {
+		if part := page.offersOf(name); part != nil {
+			parts = append(parts, part)
+			places = append(places, at)
 		}
 	}
-	return all
-}
-
-func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
-	x := &serviceIndex{view: v, pages: pages, byName: make(map[string]*offers), census: sync.OnceValue(v.census)}
-	x.holders = sync.OnceValue(v.holders)
-	for at, page := range pages {
-		for i := range page {
-			o := x.byName[page[i].name]
-			if o == nil {
-				o = new(offers)
-				o.healthy = sync.OnceValue(o.sortHealthy)
-				o.usable = sync.OnceValue(o.findUsable)
-				o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
-				x.byName[page[i].name] = o
-			}
-			o.parts = append(o.parts, &page[i])
-			o.places = append(o.places, at)
-		}
+	if len(parts) == 0 {
+		return nil
 	}
-	return x
+	v := x.view
+	o := &offers{parts: parts, places: places}
+	o.healthy = sync.OnceValue(o.sortHealthy)
+	o.usable = sync.OnceValue(o.findUsable)
+	o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
+	stored, _ := x.byName.LoadOrStore(name, o)
+	return stored.(*offers)
 }
 
 func (x *serviceIndex) endpoints(name string) []Endpoint { return slices.Clone(x.usable(name)) }
 
 // usable returns the usable offers that the service's fence admits. The caller must not change them.
 func (x *serviceIndex) usable(name string) []Endpoint {
-	o := x.byName[name]
+	o := x.offersOf(name)
 	if o == nil {
 		return nil
 	}
@@ -121,7 +102,7 @@ func (x *serviceIndex) owners(name, key string, count int) []Member {
 
 // ownerIndex returns the index of the members that offer a service, or nil if there are none.
 func (x *serviceIndex) ownerIndex(name string) *ownerIndex {
-	if o := x.byName[name]; o != nil {
+	if o := x.offersOf(name); o != nil {
 		return o.owners()
 	}
 	return nil

@@ -125,7 +125,7 @@ func TestOwnersFromReusedPagesAreThoseOfAFullScan(t *testing.T) {
 		}
 		v = d.done()
 		var want Ownership
-		if o := new(serviceCache).of(v).byName["web"]; o != nil {
+		if o := new(serviceCache).of(v).offersOf("web"); o != nil {
 			want.index = scanByName(v, o.members())
 		}
 		if got := (Ownership{index: cache.of(v).ownerIndex("web")}); !got.equal(want) || !slices.Equal(got.Owners("key", 5), want.Owners("key", 5)) {

@@ -74,6 +74,14 @@ var FactsOf func(member any) catalog.Member
 // member is silent. It is empty otherwise. Package selkie sets it.
 var TroubleOf func(set any, member netip.AddrPort) string
 
+// KeyOf returns a value with the methods Watch and WatchBatches of a *selkie.Map, which report only
+// one key. Package selkie sets it.
+var KeyOf func(m any, key string) any
+
+// EndpointsVersion returns a comparable value that stays the same while the members of a
+// *selkie.Node, its endpoints and its knowledge do. Package selkie sets it.
+var EndpointsVersion func(node any) any
+
 // FenceOf returns the fence that a *selkie.Node applies to the offers of a service. Package selkie
 // sets it.
 var FenceOf func(node any, service string) catalog.Fence

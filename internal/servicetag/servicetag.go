@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// CommonPrefix begins the key of every tag that describes a service.
-	CommonPrefix = "selkie."
 	// Prefix and the name of a service are the key of its tag.
 	Prefix = "selkie.service."
 	// instancePrefix, the name of a service, a dot and a number are the key of each further instance. Release 0.3
@@ -44,6 +42,11 @@ const (
 	// RestartTime is how long the services of an agent are kept after it has left with the tag [Restarting].
 	RestartTime = 30 * time.Second
 )
+
+// MayOffer reports whether some encoded tags seem to have an instance of a service. It never misses one.
+func MayOffer(encoded string) bool {
+	return strings.Contains(encoded, Prefix) || strings.Contains(encoded, instancePrefix)
+}
 
 // IsReserved reports whether a key is that of a service, a drain, a restart or a voter.
 func IsReserved(key string) bool {

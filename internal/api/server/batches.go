@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
@@ -15,22 +14,19 @@ import (
 
 // serveBatches answers with a stream that a client can mirror: a snapshot of a map, and then its changes. Only a member
 // that is ready and has found its cluster can vouch for a snapshot.
-func (s *Server) serveBatches(w http.ResponseWriter, r *http.Request, m *selkie.Map, wanted func(key string) bool) {
+func (s *Server) serveBatches(w http.ResponseWriter, r *http.Request, m watchable) {
 	report := s.bestReport(r)
 	if unknown := cmp.Or(s.node.Ready(), report.Why); unknown != nil {
 		refuseUnknown(w, "maps", unknown)
 		return
 	}
-	s.serveStream(w, "application/jsonl", func(out stream) { watchBatches(r.Context(), out, m, wanted) })
+	s.serveStream(w, "application/jsonl", func(out stream) { watchBatches(r.Context(), out, m) })
 }
 
-func watchBatches(ctx context.Context, out stream, m *selkie.Map, wanted func(key string) bool) {
+func watchBatches(ctx context.Context, out stream, m watchable) {
 	isSnapshot := true
-	sendEach(ctx, out, m.WatchBatches, func(batch []selkie.Entry) (err error) {
-		batch = slices.DeleteFunc(batch, func(e selkie.Entry) bool { return !wanted(e.Key) })
-		if isSnapshot || len(batch) > 0 {
-			err = sendBatch(out, batch, isSnapshot)
-		}
+	sendEach(ctx, out, m.WatchBatches, func(batch []selkie.Entry) error {
+		err := sendBatch(out, batch, isSnapshot)
 		isSnapshot = false
 		return err
 	})

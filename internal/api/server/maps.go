@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,21 +41,30 @@ func withMapNames(h http.Handler) http.Handler {
 	})
 }
 
+// A watchable is a map, or one of its keys.
+type watchable interface {
+	Watch(ctx context.Context) iter.Seq[selkie.Entry]
+	WatchBatches(ctx context.Context) iter.Seq[[]selkie.Entry]
+}
+
 // getMap answers with one entry of a map or with all, or with a stream of these and their changes.
 func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
 	key := query.Get("key")
-	wanted := func(changed string) bool { return changed == key || !query.Has("key") }
+	var watched watchable = m
+	if query.Has("key") {
+		watched = insight.KeyOf(m, key).(watchable)
+	}
 	switch watch, err := isOn(query, "watch"); {
 	case strings.EqualFold(query.Get("watch"), "batches"):
-		s.serveBatches(w, r, m, wanted)
+		s.serveBatches(w, r, watched)
 	case err != nil:
 		refuseInvalid(w, fmt.Errorf("%w; it may also be batches", err))
 	case watch:
 		if s.node.KnowsCluster() != nil {
 			w.Header().Set(incompleteHeader, "true")
 		}
-		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, m, wanted) })
+		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, watched) })
 	case query.Has("key"):
 		s.answerEntry(w, r, m, key)
 	default:
@@ -79,9 +89,9 @@ func (s *Server) answerEntry(w http.ResponseWriter, r *http.Request, m *selkie.M
 	Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
 }
 
-func watchMap(ctx context.Context, out stream, m *selkie.Map, wanted func(key string) bool) {
+func watchMap(ctx context.Context, out stream, m watchable) {
 	for e := range m.Watch(ctx) {
-		if wanted(e.Key) && (writeLine(out, describe.Entry(e)) != nil || out.flush() != nil) {
+		if writeLine(out, describe.Entry(e)) != nil || out.flush() != nil {
 			return // the client is gone
 		}
 	}

@@ -166,18 +166,18 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 	review, keep := time.NewTicker(reviewInterval), time.NewTicker(keepAlive)
 	defer review.Stop()
 	defer keep.Stop()
-	var last []byte
+	updates := serviceUpdates{server: s, query: q}
 	pinged := insight.NextEndpoints(s.node)
 	for {
 		var line []byte // An empty line shows that the stream is alive.
 		select {
 		case <-changed:
-			line = s.servicesLine(q, last)
+			line = updates.next()
 		case <-pinged:
 			pinged = insight.NextEndpoints(s.node)
-			line = s.servicesLine(q, last)
+			line = updates.next()
 		case <-review.C:
-			line = s.servicesLine(q, last)
+			line = updates.next()
 		case <-keep.C:
 			line = []byte{}
 		case <-ctx.Done():
@@ -186,22 +186,44 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 		if line != nil && out.sendLine(line) != nil {
 			return
 		}
-		if len(line) > 0 {
-			last = line
-		}
 		_ = chans.Sleep(ctx, listPause) // The next iteration notices the end of the context.
 	}
 }
 
-// servicesLine returns the answer to a query in JSON, or nil if it is unknown or the same as the last one.
-func (s *Server) servicesLine(q serviceQuery, last []byte) []byte {
-	offers, err := s.listServices(q)
+// serviceUpdates makes the lines of one stream of services.
+type serviceUpdates struct {
+	server *Server
+	query  serviceQuery
+
+	// The latest answer, and what it was made from.
+	line    []byte
+	version any
+	meant   []selkie.Service
+}
+
+// next returns the answer to the query in JSON, or nil if it is unknown or the same as the last one.
+func (u *serviceUpdates) next() []byte {
+	version := insight.EndpointsVersion(u.server.node) // Ask first, so that the answer is at least as recent.
+	var meant []selkie.Service
+	if u.query.all { // Offers that do not fit into the tags change without the member.
+		meant = u.server.meantServices()
+	}
+	if version == u.version && slices.Equal(meant, u.meant) {
+		return nil
+	}
+	offers, err := u.server.listServices(u.query)
 	if err != nil {
 		return nil
 	}
 	line, err := escape.Marshal(offers)
-	if err != nil || bytes.Equal(line, last) {
+	if err != nil {
 		return nil
 	}
+	u.version = version
+	u.meant = meant
+	if bytes.Equal(line, u.line) {
+		return nil
+	}
+	u.line = line
 	return line
 }

@@ -44,21 +44,9 @@ type directory struct {
 	records sync.Map // of the serviceRecords that were asked for since the latest event, by name
 
 	mu      sync.Mutex
-	ports   portHistory // of the latest listing
-	listing *listing    // nil while the node has no member list
-	asked   time.Time   // for a report
-}
-
-// A listing has the members and their offers at one moment. It never changes.
-type listing struct {
-	offered map[string]bool         // each NAME and LABEL.NAME that a listed member offers, even one that is gone
-	members map[string]usable       // by name
-	hosts   map[netip.Addr]bool     // where an active member offers a service, usable or not
-	absent  map[netip.Addr][]string // the services of other members, which may be stale endpoints
-	ports   portHistory
-	self    netip.Addr // the address of this member
-	// knowledge says whether the node has found its cluster, and whether it would learn of a new member.
-	knowledge insight.Knowledge
+	latest  *listing  // the latest one that was made, or nil
+	listing *listing  // nil while the node has no member list
+	asked   time.Time // for a report
 }
 
 // serviceRecords are the records of one set of endpoints.
@@ -93,10 +81,10 @@ func (d *directory) find(n name, wantsPorts bool) (_ finding, isKnown bool) {
 	if l == nil || err != nil {
 		return finding{}, false
 	}
-	f := finding{usable: u, listing: l, isListed: n.service == "" || len(u.endpoints) > 0 || l.offered[n.service]}
+	f := finding{usable: u, listing: l, isListed: n.service == "" || len(u.endpoints) > 0 || l.offered()[n.service]}
 	switch {
 	case n.form == formMember:
-		f.usable, f.isListed = l.members[n.member]
+		f.usable, f.isListed = l.members()[n.member]
 		return f, len(f.v4)+len(f.v6) > 0 || l.knowledge == insight.Full
 	case n.form == formHost && d.isHost(l, n.host):
 		f.usable = recordsOfHost(n.host)
@@ -121,7 +109,8 @@ func (d *directory) recordsOf(service string) (usable, error) {
 
 // isHost reports whether an active member offers a service at an IP, or a stale endpoint is there.
 func (d *directory) isHost(l *listing, ip netip.Addr) bool {
-	return l.hosts[ip] || slices.ContainsFunc(l.absent[ip], func(service string) bool {
+	hosts := l.hosts()
+	return hosts.active[ip] || slices.ContainsFunc(hosts.absent[ip], func(service string) bool {
 		u, _ := d.recordsOf(service)
 		return slices.Contains(u.v4, ip) || slices.Contains(u.v6, ip)
 	})
@@ -166,37 +155,10 @@ func (d *directory) current() *listing {
 		return nil
 	}
 	if hasChanged || d.listing == nil || d.listing.knowledge != report.Knowledge {
-		d.listing = newListing(slices.Collect(d.node.Members()), d.ports, report.Knowledge)
-		d.ports = d.listing.ports
+		d.listing = newListing(slices.Collect(d.node.Members()), d.latest, report.Knowledge)
+		d.latest = d.listing
 	}
 	return d.listing
-}
-
-func newListing(members []selkie.Member, before portHistory, knowledge insight.Knowledge) *listing {
-	l := &listing{
-		offered: make(map[string]bool), members: memberRecords(members), hosts: make(map[netip.Addr]bool),
-		absent: make(map[netip.Addr][]string), ports: make(portHistory, len(before)), knowledge: knowledge,
-	}
-	var names []string
-	for _, m := range members {
-		if m.Self {
-			l.self = m.Addr().Addr()
-		}
-		zone, _ := m.Tag("zone")
-		for s := range m.Services() {
-			names = servicetag.Selectors(names[:0], s.Name, s.Labels, zone)
-			for _, name := range names {
-				l.offered[name] = true
-			}
-			l.ports.add(s.Name, s.Addr, before)
-			if ip := s.Addr.Addr(); m.State.Active() {
-				l.hosts[ip] = true
-			} else {
-				l.absent[ip] = append(l.absent[ip], s.Name)
-			}
-		}
-	}
-	return l
 }
 
 func shuffled[T any](all []T) []T {
