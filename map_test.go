@@ -141,3 +141,19 @@ func BenchmarkMapHeap(b *testing.B) {
 		})
 	}
 }
+
+func TestWatchOfOneKeyIgnoresTheRestOfTheMap(t *testing.T) {
+	m := &Map{watchers: make(map[*mapWatcher]struct{})}
+	for i := range 1000 {
+		m.change(&replica.Entry{Key: strconv.Itoa(i), Value: []byte("old")})
+	}
+	key := "7"
+	allocations := testing.AllocsPerRun(10, func() { m.unsubscribe(m.subscribe(&key)) })
+	assert.AtMost(t, "the allocations of a subscription", int(allocations), 10)
+
+	w := m.subscribe(&key)
+	assert.Equal(t, "the snapshot", m.takeAll(w), []Entry{{"7", []byte("old")}})
+	m.change(&replica.Entry{Key: "8", Value: []byte("new")})
+	m.change(&replica.Entry{Key: "7"})
+	assert.Equal(t, "the changes", m.takeAll(w), []Entry{{Key: "7"}})
+}

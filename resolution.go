@@ -129,10 +129,11 @@ type endpointsVersion struct {
 	knowsCluster bool
 }
 
-func (n *Node) endpointsVersion() endpointsVersion {
+// endpointsVersion implements [insight.EndpointsVersion].
+func (n *Node) endpointsVersion() any {
 	r, err := n.resolution()
 	if err != nil {
-		return endpointsVersion{knowledge: insight.None}
+		return nil
 	}
 	return endpointsVersion{listing: r.listing, knowledge: r.report.Knowledge, knowsCluster: r.report.Why == nil}
 }

@@ -213,3 +213,41 @@ func BenchmarkResolve(b *testing.B) {
 		})
 	}
 }
+
+func TestAChangeDecodesOnlyTheChangedMember(t *testing.T) {
+	offering := func(at, port int) Member {
+		var tags []string
+		for i := range 10 {
+			tags = append(tags, fmt.Sprint("selkie.service.s", (at*10+i)%50), fmt.Sprint("0.0.0.0:", port))
+		}
+		return pod(t, fmt.Sprint("pod-", at), at, 1, append(tags, "zone", "a")...)
+	}
+	d := viewOfPods().edit()
+	for at := range pageSize {
+		d.set(offering(at, 80))
+	}
+	before := d.done()
+	d = before.edit()
+	d.set(offering(5, 81))
+	views := []*view{before, d.done()}
+	var cache serviceCache
+	turn := 0
+	allocations := testing.AllocsPerRun(10, func() {
+		turn++
+		renewListing(nil, cache.of(views[turn%2]), catalog.NoEvidence, time.Now()).endpointsOf("s1")
+	})
+	assert.AtMost(t, "the allocations after a change", int(allocations), 200)
+
+	steady := renewListing(nil, cache.of(before), catalog.NoEvidence, time.Now())
+	for _, name := range []string{"s1", "a.s1", "b.s1", "unknown"} {
+		assert.Equal(t, "the allocations for "+name, testing.AllocsPerRun(10, func() { steady.endpointsOf(name) }), 0)
+	}
+}
+
+func TestPingerBuildsNoIndexWithoutServices(t *testing.T) {
+	m := pod(t, "voter", 1, 1)
+	m.metadata = metadata.Encode("voter", nil, map[string]string{"selkie.leader": "{}"})
+	members := newMembers(1, viewOfPods(m))
+	assert.Equal(t, "the cluster has services", pingDirectory{members: members}.hasServices(), false)
+	assert.Equal(t, "there is an index", members.services.latest.Load() != nil, false)
+}

@@ -104,9 +104,9 @@ func (r *serviceRegistry) ask(conn net.Conn, service string) int {
 	return len(answer.Answer)
 }
 
-// usage returns the CPU time and the resident memory in MB of the agent that is asked.
-func (r *serviceRegistry) usage(b *testing.B) (cpu time.Duration, rss float64) {
-	process := fmt.Sprint("/proc/", r.asked.Cmd.Process.Pid)
+// usageOf returns the CPU time of a process, and its resident memory in MB.
+func usageOf(b *testing.B, d *daemon) (cpu time.Duration, rss float64) {
+	process := fmt.Sprint("/proc/", d.Cmd.Process.Pid)
 	threads, err := os.ReadDir(process + "/task")
 	assert.Must(b, err)
 	for _, thread := range threads {
@@ -182,11 +182,11 @@ func measureIdle(b *testing.B, all []*serviceRegistry) {
 	before := make([]time.Duration, len(all))
 	<-time.After(5 * time.Second)
 	for i, r := range all {
-		before[i], _ = r.usage(b)
+		before[i], _ = usageOf(b, r.asked)
 	}
 	<-time.After(period)
 	for i, r := range all {
-		cpu, rss := r.usage(b)
+		cpu, rss := usageOf(b, r.asked)
 		b.ReportMetric(rss, r.name+"-MB")
 		b.ReportMetric(float64((cpu-before[i]).Microseconds())/1000/period.Seconds(), r.name+"-idle-ms/s")
 	}
@@ -206,12 +206,12 @@ func (r *serviceRegistry) measureQueries(b *testing.B, conn net.Conn) {
 		if r.ask(conn, service) <= 0 { // The baseline has no labels.
 			continue
 		}
-		before, _ := r.usage(b)
+		before, _ := usageOf(b, r.asked)
 		queries := 0
 		for began := time.Now(); time.Since(began) < 2*time.Second; queries++ {
 			r.ask(conn, service)
 		}
-		after, _ := r.usage(b)
+		after, _ := usageOf(b, r.asked)
 		b.ReportMetric(float64(queries)/(after-before).Seconds(), r.name+"-"+service+"/CPU-s")
 	}
 	changing, stop := context.WithTimeout(b.Context(), 15*time.Second)

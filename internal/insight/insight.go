@@ -79,7 +79,8 @@ var TroubleOf func(set any, member netip.AddrPort) string
 var KeyOf func(m any, key string) any
 
 // EndpointsVersion returns a comparable value that stays the same while the members of a
-// *selkie.Node, its endpoints and its knowledge do. Package selkie sets it.
+// *selkie.Node, its endpoints and its knowledge do. It is nil while the node has no member list.
+// Package selkie sets it.
 var EndpointsVersion func(node any) any
 
 // FenceOf returns the fence that a *selkie.Node applies to the offers of a service. Package selkie

@@ -45,6 +45,7 @@ type Store struct {
 	Stats Stats
 
 	entries    map[string]map[string]*Entry // by map and key
+	sizes      map[string]int               // how many entries of each map are not deleted
 	tree       tree                         // all entries
 	index      index                        // those that have not expired
 	clock      uint64                       // the latest time of a stamp
@@ -144,15 +145,23 @@ func (s *Store) Map(name string) iter.Seq[*Entry] {
 
 // Sizes returns the number of values in each map that has one. It does not sort, as Entries does.
 func (s *Store) Sizes() map[string]int {
-	sizes := make(map[string]int)
-	for name, entries := range s.entries {
-		for _, e := range entries {
-			if e.Value != nil {
-				sizes[name]++
-			}
-		}
-	}
+	sizes := make(map[string]int, len(s.sizes))
+	maps.Copy(sizes, s.sizes)
 	return sizes
+}
+
+// countKey adds an entry to the size of its map, or subtracts it.
+func (s *Store) countKey(e *Entry, n int) {
+	if e.Value == nil {
+		return
+	}
+	if s.sizes == nil {
+		s.sizes = make(map[string]int)
+	}
+	s.sizes[e.Map] += n
+	if s.sizes[e.Map] == 0 {
+		delete(s.sizes, e.Map)
+	}
 }
 
 // take merges an entry of another member, and reports whether it changed ours. The limits of a writer
@@ -197,6 +206,7 @@ func (s *Store) insert(now time.Time, e *Entry) {
 	}
 	s.accounts.count(e, 1)
 	s.countUnmerged(e, 1)
+	s.countKey(e, 1)
 	if before := s.entries[e.Map][e.Key]; before != nil {
 		s.unlist(before)
 	}
@@ -224,6 +234,7 @@ func (s *Store) unlist(e *Entry) {
 	s.tree.remove(e, 0)
 	s.accounts.count(e, -1)
 	s.countUnmerged(e, -1)
+	s.countKey(e, -1)
 	if !e.isExpired() {
 		s.index.remove(e)
 	}

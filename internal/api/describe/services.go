@@ -147,10 +147,10 @@ func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Serv
 	return missing
 }
 
-// Selectors returns the names under which callers find an offer of a member.
-func Selectors(m selkie.Member, service, labels string) []string {
+// Zone returns the zone of a member. That reads all its tags, so call it once for each member.
+func Zone(m selkie.Member) string {
 	zone, _ := m.Tag("zone")
-	return servicetag.Selectors(nil, service, labels, zone)
+	return zone
 }
 
 // Unusable returns the unescaped reason why a service of a member that has not left is not [selkie.Member.Usable], or "".
@@ -185,7 +185,8 @@ func IsEndpoint(o client.Service) bool { return (o.Usable && !o.Avoided) || o.St
 
 // Offer converts a service instance of m to an [explain.Offer]. o.Reason begins with the failure that m announced, in
 // which markers from package servicetag identify drained, standby, unchecked and expired instances.
-func Offer(m selkie.Member, o client.Service) explain.Offer {
+// zone is the [Zone] of m.
+func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
 	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
 	return explain.Offer{
@@ -197,7 +198,7 @@ func Offer(m selkie.Member, o client.Service) explain.Offer {
 		Expired: m.State.Active() && o.Reason == servicetag.NotRenewed,
 
 		Expected: isExpected,
-		Labelled: strings.Join(Selectors(m, o.Name, o.Labels)[1:], " "),
+		Labelled: strings.Join(servicetag.Selectors(nil, o.Name, o.Labels, zone)[1:], " "),
 	}
 }
 

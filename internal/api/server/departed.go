@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // maxDepartedNames limits the names that Traefik gets for members that are no longer active.
@@ -23,8 +24,9 @@ func departedNames(members iter.Seq[selkie.Member]) []string {
 		if m.State.Active() {
 			continue
 		}
+		zone := describe.Zone(m)
 		for s := range m.Services() {
-			for _, name := range describe.Selectors(m, s.Name, s.Labels) {
+			for _, name := range servicetag.Selectors(nil, s.Name, s.Labels, zone) {
 				if !m.Since.Before(departed[name]) {
 					departed[name] = m.Since
 				}

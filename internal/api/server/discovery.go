@@ -2,10 +2,13 @@ package server
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"strconv"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -34,6 +37,7 @@ func (s *Server) getPrometheusTargets(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	groups := []targetGroup{}
+	tags := make(map[netip.AddrPort]map[string]string)
 	for _, o := range describe.WithoutReplaced(offers) {
 		labels := map[string]string{
 			"__meta_selkie_service": o.Name,
@@ -41,15 +45,25 @@ func (s *Server) getPrometheusTargets(w http.ResponseWriter, r *http.Request) {
 			"__meta_selkie_labels":  "," + o.Labels + ",",
 			"__meta_selkie_usable":  strconv.FormatBool(describe.IsEndpoint(o)),
 		}
-		m, _ := s.node.Member(o.MemberAddr)
-		for key, value := range m.Tags() {
-			if !servicetag.IsReserved(key) {
-				labels["__meta_selkie_tag_"+notInLabelName.ReplaceAllString(key, "_")] = value
-			}
+		if tags[o.MemberAddr] == nil {
+			m, _ := s.node.Member(o.MemberAddr)
+			tags[o.MemberAddr] = tagLabels(m)
 		}
+		maps.Copy(labels, tags[o.MemberAddr])
 		groups = append(groups, targetGroup{Targets: []string{o.Addr.String()}, Labels: labels})
 	}
 	Answer(w, groups)
+}
+
+// tagLabels returns the meta labels for the tags of a member.
+func tagLabels(m selkie.Member) map[string]string {
+	labels := make(map[string]string)
+	for key, value := range m.Tags() {
+		if !servicetag.IsReserved(key) {
+			labels["__meta_selkie_tag_"+notInLabelName.ReplaceAllString(key, "_")] = value
+		}
+	}
+	return labels
 }
 
 // A traefikService is a service of Traefik's HTTP provider. Traefik rejects empty lists and objects, and would then keep
@@ -73,9 +87,10 @@ func newTraefikService() *traefikService {
 // routers, and pass the requests to any other router that matches.
 func (s *Server) getTraefikServices(w http.ResponseWriter, r *http.Request) {
 	offers, err := s.awaitServices(r, serviceQuery{all: true})
+	inv := s.inventory()
 	services := make(map[string]*traefikService)
 	for _, o := range offers {
-		for _, name := range s.selectorsOf(o) {
+		for _, name := range inv.selectorsOf(o) {
 			services[name] = newTraefikService()
 		}
 	}

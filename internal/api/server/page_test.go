@@ -104,7 +104,7 @@ func BenchmarkOverview(b *testing.B) {
 	defer node.Close()
 	s := New(node, Config{})
 	for b.Loop() {
-		Answer(httptest.NewRecorder(), s.sceneOf(members, escape.Plain, true).Overview(explain.Agent{}))
+		Answer(httptest.NewRecorder(), s.sceneOf(s.newInventory(members, nil), escape.Plain, true).Overview(explain.Agent{}))
 	}
 }
 

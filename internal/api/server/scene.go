@@ -32,21 +32,21 @@ func quoterFor(r *http.Request) quoter {
 
 // scene returns a snapshot of the cluster and its history, with the members' services but not their tags and versions.
 func (s *Server) scene(quote quoter) *explain.Scene {
-	return s.sceneOf(slices.Collect(s.node.Members()), quote, false)
+	return s.sceneOf(s.inventory(), quote, false)
 }
 
 // fullScene is scene with the tags and versions.
 func (s *Server) fullScene(quote quoter) *explain.Scene {
-	return s.sceneOf(slices.Collect(s.node.Members()), quote, true)
+	return s.sceneOf(s.inventory(), quote, true)
 }
 
-func (s *Server) sceneOf(listed []selkie.Member, quote quoter, isFull bool) *explain.Scene {
+func (s *Server) sceneOf(inv *inventory, quote quoter, isFull bool) *explain.Scene {
 	offers := make(map[netip.AddrPort][]client.Service)
-	for _, o := range s.resolved(describe.Services(slices.Values(listed), s.meantServices())) {
+	for _, o := range describe.WithoutReplaced(slices.Clone(inv.offers)) {
 		offers[o.MemberAddr] = append(offers[o.MemberAddr], o)
 	}
-	members := make([]explain.Member, len(listed))
-	for i, m := range listed {
+	members := make([]explain.Member, len(inv.members))
+	for i, m := range inv.members {
 		members[i] = withOffers(m, offers[m.Addr()])
 		members[i].Name = quote(describe.Ref(m).Name)
 		if isFull {
@@ -62,24 +62,14 @@ func (s *Server) sceneOf(listed []selkie.Member, quote quoter, isFull bool) *exp
 	return scene
 }
 
-// resolved marks the offers that are stale or avoided. The offers are sorted by service.
-func (s *Server) resolved(offers []client.Service) []client.Service {
-	sets := make(map[string]selkie.EndpointSet)
-	for _, name := range namesOf(offers) {
-		if set, err := describe.ResolveNow(s.node, name); err == nil {
-			sets[name] = set
-		}
-	}
-	return describe.WithoutReplaced(describe.Resolved(s.node, offers, sets))
-}
-
 func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 	shown := describe.Explained(m)
 	if m.State.Active() {
 		shown.Drained = escape.Line(describe.Drain(m))
 	}
+	zone := describe.Zone(m)
 	for _, o := range offers {
-		offer := describe.Offer(m, o)
+		offer := describe.Offer(m, zone, o)
 		if offer.Down {
 			offer.Unusable = "down"
 		}

@@ -69,12 +69,13 @@ type Server struct {
 	guard   *guard
 	handler http.Handler
 
-	streams   atomic.Int64 // This many streams are running.
-	waiting   atomic.Int64 // This many reads wait until the node knows more.
-	versions  versions
-	leaseView leaseView
-	surveying sync.Mutex
-	beat      heartbeat
+	streams         atomic.Int64 // This many streams are running.
+	waiting         atomic.Int64 // This many reads wait until the node knows more.
+	versions        versions
+	leaseView       leaseView
+	latestInventory atomic.Pointer[inventory]
+	surveying       sync.Mutex
+	beat            heartbeat
 
 	hasCompleteLog atomic.Bool // isLogComplete remembers its result here.
 }

@@ -79,13 +79,13 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
 		return nil, report.Why
 	}
-	var offers []client.Service
-	names := []string{q.name}
+	var inv *inventory
 	if q.all || q.name == "" {
-		offers = s.listOffers(q.name)
+		inv = s.inventory()
 	}
+	names := []string{q.name}
 	if q.name == "" {
-		names = namesOf(offers)
+		names = namesOf(inv.offers)
 	}
 	sets := make(map[string]selkie.EndpointSet, len(names))
 	for _, name := range names {
@@ -95,8 +95,11 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 		}
 		sets[servicetag.ServiceOf(name)] = set
 	}
-	if q.all {
-		return describe.Resolved(s.node, offers, sets), nil
+	switch {
+	case q.all && q.name == "":
+		return slices.Clone(inv.offers), nil
+	case q.all: // The rules for endpoints apply to the selected instances alone.
+		return describe.Resolved(s.node, inv.selected(q.name), sets), nil
 	}
 	endpoints := []client.Service{}
 	for _, name := range names {
@@ -110,17 +113,6 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 		}
 	}
 	return endpoints, nil
-}
-
-// listOffers returns the offers of one service or of all, whether they are endpoints or not.
-func (s *Server) listOffers(name string) []client.Service {
-	offers := describe.Services(s.node.Members(), s.meantServices())
-	return slices.DeleteFunc(offers, func(o client.Service) bool { return name != "" && !slices.Contains(s.selectorsOf(o), name) })
-}
-
-func (s *Server) selectorsOf(o client.Service) []string {
-	m, _ := s.node.Member(o.MemberAddr)
-	return describe.Selectors(m, o.Name, o.Labels)
 }
 
 func (s *Server) meantServices() []selkie.Service {
@@ -208,7 +200,7 @@ func (u *serviceUpdates) next() []byte {
 	if u.query.all { // Offers that do not fit into the tags change without the member.
 		meant = u.server.meantServices()
 	}
-	if version == u.version && slices.Equal(meant, u.meant) {
+	if version != nil && version == u.version && slices.Equal(meant, u.meant) {
 		return nil
 	}
 	offers, err := u.server.listServices(u.query)

@@ -18,7 +18,7 @@ import (
 )
 
 // BenchmarkCrowd starts members in one new process for each library and size. They all join the
-// first one at once over loopback. Ours have two tags. It reports the real time and processor time
+// first one at once over loopback. Each has two tags. It reports the real time and processor time
 // until all know all names. Run it with -benchtime 1x.
 func BenchmarkCrowd(b *testing.B) {
 	run := func(library string, size int, start starter) {
@@ -26,9 +26,9 @@ func BenchmarkCrowd(b *testing.B) {
 			alone(b, func() { benchCrowd(b, size, start) })
 		})
 	}
-	run("memberlist", 200, memberlistCrowd)
+	run("memberlist", 200, startMemberlist)
 	for _, size := range []int{200, 400, 1000} {
-		run("selkie", size, selkieCrowd)
+		run("selkie", size, startSelkie)
 	}
 }
 
@@ -36,18 +36,31 @@ func BenchmarkCrowd(b *testing.B) {
 // after all know each other, and two minutes after that. They join one after another, because a mass join of
 // memberlist can overload a small machine for good. Run it with -benchtime 1x -timeout 30m.
 func BenchmarkIdle(b *testing.B) {
-	b.Run("memberlist", func(b *testing.B) { alone(b, func() { benchIdle(b, memberlistCrowd) }) })
-	b.Run("selkie", func(b *testing.B) { alone(b, func() { benchIdle(b, selkieCrowd) }) })
+	b.Run("memberlist", func(b *testing.B) { alone(b, func() { benchIdle(b, startMemberlist) }) })
+	b.Run("selkie", func(b *testing.B) { alone(b, func() { benchIdle(b, startSelkie) }) })
 }
 
-// A starter starts the members of one cluster, with a pause after each.
-type starter func(tb testing.TB, size int, pause time.Duration) []member
+// A starter starts one member with a name and two tags. It joins through the seed unless that is empty.
+type starter func(tb testing.TB, name, seed string) member
+
+// crowd starts the members of one cluster, with a pause after each.
+func (start starter) crowd(tb testing.TB, size int, pause time.Duration) []member {
+	var members []member
+	var seed string
+	for i := range size {
+		members = append(members, start(tb, fmt.Sprint("cache-", i), seed))
+		seed = members[0].addr
+		pass(pause)
+	}
+	return members
+}
 
 // pass waits in real time, because the benchmark measures that.
 func pass(d time.Duration) { <-time.After(d) }
 
 // A member is a running member of either library.
 type member struct {
+	addr  string
 	known func() int
 	stop  func()
 	node  *selkie.Node // nil for memberlist
@@ -56,7 +69,7 @@ type member struct {
 func benchCrowd(b *testing.B, size int, start starter) {
 	for range b.N {
 		began, cpu := time.Now(), processorTime()
-		members := start(b, size, 0)
+		members := start.crowd(b, size, 0)
 		awaitAll(b, members)
 		b.ReportMetric(time.Since(began).Seconds(), "s/view")
 		b.ReportMetric((processorTime() - cpu).Seconds(), "cpu-s/view")
@@ -71,16 +84,24 @@ func benchCrowd(b *testing.B, size int, start starter) {
 	b.ReportMetric(0, "ns/op")
 }
 
+// receiveBuffer is the size in KiB of the buffer that a member of either library reads packets into.
+// The nodes of one process share theirs, so it is added to each for a comparison on equal terms.
+const receiveBuffer = 64
+
 func benchIdle(b *testing.B, start starter) {
 	const size, measured = 200, 20 * time.Second
 	goroutines, heap := runtime.NumGoroutine(), heapInUse()
-	members := start(b, size, 100*time.Millisecond)
+	members := start.crowd(b, size, 100*time.Millisecond)
 	awaitAll(b, members)
 	report := func(age string) {
 		cpu := processorTime()
 		pass(measured)
 		b.ReportMetric((processorTime()-cpu).Seconds()*1000/size/measured.Seconds(), age+"-cpu-ms/node/s")
-		b.ReportMetric(float64(heapInUse()-heap)/1024/size, age+"-KiB/node")
+		perMember := float64(heapInUse()-heap) / 1024 / size
+		if members[0].node != nil {
+			perMember += receiveBuffer
+		}
+		b.ReportMetric(perMember, age+"-KiB/node")
 	}
 	pass(10 * time.Second)
 	report("young")
@@ -129,64 +150,52 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func selkieCrowd(tb testing.TB, size int, pause time.Duration) []member {
-	key := selkie.NewKey()
-	var members []member
-	var seeds []string
-	for i := range size {
-		n, err := selkie.Start(context.Background(), selkie.Config{
-			Seeds: seeds, Keys: []selkie.Key{key},
-			Name: fmt.Sprint("cache-", i), Tags: map[string]string{"role": "cache", "zone": "eu-west-1a"},
-		})
-		if err != nil {
-			tb.Fatal(err)
-		}
-		if seeds == nil {
-			seeds = []string{n.Self().Addr().String()}
-		}
-		members = append(members, member{
-			known: func() int {
-				count := 0
-				for m := range n.Members() {
-					if m.State == selkie.Alive && m.Name() != "" {
-						count++
-					}
-				}
-				return count
-			},
-			stop: func() { n.Close() },
-			node: n,
-		})
-		pass(pause)
+func startSelkie(tb testing.TB, name, seed string) member {
+	cfg := selkie.Config{Keys: []selkie.Key{{1}}, Name: name, Tags: map[string]string{"role": "cache", "zone": "eu-west-1a"}}
+	if seed != "" {
+		cfg.Seeds = []string{seed}
 	}
-	return members
+	n, err := selkie.Start(context.Background(), cfg)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	known := func() (count int) {
+		for m := range n.Members() {
+			if m.State == selkie.Alive && m.Name() != "" {
+				count++
+			}
+		}
+		return count
+	}
+	return member{addr: n.Self().Addr().String(), known: known, stop: func() { n.Close() }, node: n}
 }
 
-func memberlistCrowd(tb testing.TB, size int, pause time.Duration) []member {
-	var members []member
-	var seed string
-	for i := range size {
-		config := memberlist.DefaultLANConfig()
-		config.Name = fmt.Sprint(i)
-		config.BindAddr, config.BindPort, config.AdvertisePort = "127.0.0.1", 0, 0
-		config.SecretKey = make([]byte, 32)
-		config.LogOutput = io.Discard
-		list, err := memberlist.Create(config)
-		if err != nil {
-			tb.Fatal(err)
-		}
-		if seed == "" {
-			seed = list.LocalNode().Address()
-		} else {
-			go func() { _, _ = list.Join([]string{seed}) }()
-		}
-		members = append(members, member{
-			known: list.NumMembers,
-			stop:  func() { _ = list.Shutdown() },
-		})
-		pass(pause)
+// A tagger is the delegate that gives a member of memberlist the same tags.
+type tagger struct{}
+
+func (tagger) NodeMeta(int) []byte             { return []byte("role=cache,zone=eu-west-1a") }
+func (tagger) NotifyMsg([]byte)                {}
+func (tagger) GetBroadcasts(_, _ int) [][]byte { return nil }
+func (tagger) LocalState(bool) []byte          { return nil }
+func (tagger) MergeRemoteState([]byte, bool)   {}
+
+func startMemberlist(tb testing.TB, name, seed string) member {
+	config := memberlist.DefaultLANConfig()
+	config.Name = name
+	config.BindAddr = "127.0.0.1"
+	config.BindPort = 0
+	config.AdvertisePort = 0
+	config.SecretKey = make([]byte, 32)
+	config.Delegate = tagger{}
+	config.LogOutput = io.Discard
+	list, err := memberlist.Create(config)
+	if err != nil {
+		tb.Fatal(err)
 	}
-	return members
+	if seed != "" {
+		go func() { _, _ = list.Join([]string{seed}) }()
+	}
+	return member{addr: list.LocalNode().Address(), known: list.NumMembers, stop: func() { _ = list.Shutdown() }}
 }
 
 func heapInUse() int {

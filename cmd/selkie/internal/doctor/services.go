@@ -38,7 +38,8 @@ func services(e *Evidence) []Finding {
 		var tally explain.Tally
 		var labels explain.LabelTally
 		for _, o := range same {
-			offer := describe.Offer(members[o.MemberAddr], o)
+			m := members[o.MemberAddr]
+			offer := describe.Offer(m, describe.Zone(m), o)
 			tally.Add(offer, 1)
 			labels.Add(offer)
 		}
@@ -76,7 +77,7 @@ func (e *Evidence) leaseOfFailing(offers []client.Service, members map[netip.Add
 		return ""
 	}
 	for _, o := range offers {
-		offer := describe.Offer(members[o.MemberAddr], o)
+		offer := describe.Offer(members[o.MemberAddr], "", o)
 		fails := offer.Fails || servicetag.IsStandby(o.Reason) // The holder is not a standby.
 		if o.Token == 0 || !fails || offer.Drained {
 			continue
