@@ -46,7 +46,7 @@ linters:
     staticcheck:
       checks:
         - all
-        # The linter's defaults; internal/dev/lint and revive check comments and names.
+        # The linter's defaults; test/repository and revive check comments and names.
         - -ST1000
         - -ST1003
         - -ST1016
@@ -62,7 +62,7 @@ linters:
       require-specific: true
     revive:
       rules:
-        # The documentation of exported names is checked by internal/dev/lint,
+        # The documentation of exported names is checked by test/repository,
         # which knows our articles ("A Core is …"); revive's rule does not.
         - name: exported
           disabled: true
@@ -91,11 +91,11 @@ linters:
       - path: _test\.go
         linters: [gocritic, unparam, wastedassign]
       # These tests check that deprecated names keep working.
-      - path: e2e/deprecated_test\.go
+      - path: nodes/deprecated_test\.go
         linters: [staticcheck]
         text: SA1019
       # Tests look at the offers before the rules of Resolve apply.
-      - path: _test\.go|^internal/dev/
+      - path: _test\.go|^internal/(dev|tools)/|^test/
         linters: [staticcheck]
         text: 'SA1019: .*Endpoints is deprecated'
       # These errors begin with the name of a field of Config.
@@ -149,7 +149,7 @@ linters:
         source: err\.\((frame|sealed)\.Fault\)
       # The command and its examples are the callers who choose: their standard
       # output is the terminal.
-      - path: ^(cmd|lab|examples|internal/dev/mutate/overlay)/
+      - path: ^(cmd|lab|examples|internal/tools/overlay)/
         linters: [forbidigo]
 
 formatters:

@@ -27,13 +27,13 @@ real: ## Test clusters of real processes, which a busy machine can fail: run not
 
 .PHONY: browser verdicts screenshots
 browser: ## Test the page in chromium, with real agents and 1,000 simulated members
-	cd internal/dev/browser && GOWORK=off go test -count=1 -v -run Page
+	cd test/heavy/browser && GOWORK=off go test -count=1 -v -run Page
 
 verdicts: ## Kill and pause real agents 50 times each, and check what 'selkie why' says
-	cd internal/dev/browser && GOWORK=off go test -count=1 -v -run Verdicts
+	cd test/heavy/browser && GOWORK=off go test -count=1 -v -run Verdicts
 
 screenshots: ## Start nine real agents, and take the manual's picture of the web UI in chromium
-	cd internal/dev/browser && WEB_UI_PNG="$(CURDIR)/docs/figures/web-ui.png" GOWORK=off go test -count=1 -timeout 5m -v -run Screenshot
+	cd test/heavy/browser && WEB_UI_PNG="$(CURDIR)/docs/figures/web-ui.png" GOWORK=off go test -count=1 -timeout 5m -v -run Screenshot
 
 check: ## Run the checks: format, vet, other platforms, each module alone, a fresh clone
 	.ci/check all
@@ -71,16 +71,16 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 .PHONY: seeds
 seeds: first = $(or $(SEED),$(shell date +%s))
 seeds: ## Run 1,000 fresh, repeatable seeds of whole nodes, or SEEDS from SEED on, and shrink a failure
-	go run ./internal/dev/repeat -first $(first) -seeds $(or $(SEEDS),1000) -times $(or $(TIMES),1) -optimize ./internal/dev/chaos -test.run KeepTheir -seed {}
-	go run ./internal/dev/repeat -first $(first) -seeds $$((($(or $(SEEDS),1000) + 4) / 5)) -times $(or $(TIMES),1) -optimize ./leader -test.run NeverOverlap -first {} -seeds 1
+	go run ./internal/tools/repeat -first $(first) -seeds $(or $(SEEDS),1000) -times $(or $(TIMES),1) -optimize ./test/faults -test.run KeepTheir -seed {}
+	go run ./internal/tools/repeat -first $(first) -seeds $$((($(or $(SEEDS),1000) + 4) / 5)) -times $(or $(TIMES),1) -optimize ./leader -test.run NeverOverlap -first {} -seeds 1
 
 .PHONY: headline
 headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
-	go run ./internal/dev/headline
+	go run ./internal/tools/headline
 
 .PHONY: everyday
 everyday: ## Print the table of everyday conditions beside the latest release, in virtual time; takes about 10 minutes
-	go run ./internal/dev/everyday
+	go run ./internal/tools/everyday
 
 .PHONY: balancers
 balancers: ## Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 25 minutes
@@ -88,7 +88,7 @@ balancers: ## Measure services behind HAProxy and nginx, as root on a quiet mach
 
 bench: ## Print the figures of the protocol, then those of other implementations
 	go test ./swim -run '^$$' -bench .
-	cd internal/dev/bench && go test -run '^$$' -bench .
+	cd test/implementations && go test -run '^$$' -bench .
 
 lint: ## Run the linters of .golangci.yml on new code
 	.ci/lint
@@ -110,7 +110,7 @@ release: ## Build and test the release VERSION in a clone; publishes nothing
 	.ci/release $(VERSION)
 
 picture: ## Run the demo, and draw it for the README
-	go build -o bin/ ./cmd/selkie ./internal/dev/demosvg
+	go build -o bin/ ./cmd/selkie ./internal/tools/demosvg
 	bin/selkie demo | bin/demosvg >bin/demo.svg
 	mv bin/demo.svg docs/figures/demo.svg
 

@@ -109,7 +109,7 @@ var mutated = withNodeParts(map[string]mutationTarget{
 	"swim/internal/ring":  {"ring.txt", false, nil},
 })
 
-const endToEnd = "internal/dev/e2e"
+const endToEnd = "test/nodes"
 
 // withNodeParts adds the parts of a node, which the tests of whole nodes cover too.
 func withNodeParts(targets map[string]mutationTarget) map[string]mutationTarget {

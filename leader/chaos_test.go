@@ -24,7 +24,7 @@ var replayable = replay.Test{
 	Bugs:    "leasebugs.txt",
 }
 
-// A seed chooses the settings and the faults. Under internal/dev/repeat, it also fixes the scheduler and Raft's timeouts.
+// A seed chooses the settings and the faults. Under internal/tools/repeat, it also fixes the scheduler and Raft's timeouts.
 func TestLeasesNeverOverlapUnderRandomFaults(t *testing.T) {
 	t.Parallel()
 	grants := 0

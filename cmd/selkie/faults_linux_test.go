@@ -130,7 +130,7 @@ func (c *faultyCluster) start(i int) {
 		program, flags = cmp.Or(c.program, program), cmp.Or(c.flags, flags)
 	}
 	line := fmt.Sprintf("%s agent %s --key-file key --join 10.77.0.1 --join 10.77.0.2 --data-dir %d --admin %s", program, flags, i, c.admin(i).URL())
-	c.agents[i] = c.machine(i).start(c.exec(line))
+	c.agents[i] = c.launch(i, c.exec(line))
 	c.agents[i].serves()
 }
 

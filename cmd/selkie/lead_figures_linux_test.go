@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -21,14 +22,14 @@ import (
 const leasesAtOnce = 3
 
 // measureLeases repeats a round in one cluster.
-func measureLeases(b *testing.B, c *leaseCluster, round func(samples)) {
-	steady, measured := c.start(), make(samples)
+func measureLeases(b *testing.B, c *leaseCluster, round func(agenttest.Samples)) {
+	steady, measured := c.start(), make(agenttest.Samples)
 	for b.Loop() {
 		c.awaitVoters()
 		round(measured)
 	}
 	outlast(steady)
-	measured.report(b)
+	measured.Report(b)
 }
 
 // randomPhase returns a time that covers the renewal cycles of selkie and of etcd, whose client renews every 2 s.
@@ -36,13 +37,13 @@ func randomPhase() time.Duration { return rand.N(2 * time.Second) }
 
 func BenchmarkLeaseAfterARelease(b *testing.B) {
 	c := newLeaseCluster(b)
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		for range leasesAtOnce {
 			l := c.contest(rand.N(leaseAgents))
 			<-time.After(randomPhase())
 			began := time.Now()
 			l.holder.Signal(syscall.SIGUSR1)
-			measured.add("s", l.takeover(began).Seconds())
+			measured.Add("s", l.takeover(began).Seconds())
 		}
 	})
 }
@@ -51,7 +52,7 @@ func BenchmarkLeaseAfterARelease(b *testing.B) {
 func BenchmarkLeaseAfterAKill(b *testing.B) {
 	c := newLeaseCluster(b)
 	hasEtcd := c.startEtcd() != nil
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		type victim struct {
 			*ledger
 			unit   string
@@ -73,7 +74,7 @@ func BenchmarkLeaseAfterAKill(b *testing.B) {
 			assert.Must(b, syscall.Kill(-v.holder.Cmd.Process.Pid, syscall.SIGKILL))
 		}
 		for _, v := range victims {
-			measured.add(v.unit, v.takeover(v.killed).Seconds())
+			measured.Add(v.unit, v.takeover(v.killed).Seconds())
 		}
 	})
 }
@@ -120,7 +121,7 @@ func (c *leaseCluster) contestEtcd() *ledger {
 // takeoverAfter measures a fault of the holder's agent, which is Raft's leader in every second round.
 func takeoverAfter(b *testing.B, c *leaseCluster, fault, repair func(agent int)) {
 	atLeader := false
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		agent := victimAgent
 		if atLeader = !atLeader; atLeader {
 			agent = c.awaitVoters()
@@ -133,7 +134,7 @@ func takeoverAfter(b *testing.B, c *leaseCluster, fault, repair func(agent int))
 		began := time.Now()
 		fault(agent)
 		for _, l := range ledgers {
-			measured.add("s", l.takeover(began).Seconds())
+			measured.Add("s", l.takeover(began).Seconds())
 		}
 		repair(agent)
 		for _, l := range ledgers {
@@ -169,13 +170,13 @@ func (c *leaseCluster) keepAcross(agents []int, fault func()) {
 // BenchmarkLeaseWhenRaftsLeaderIsKilled reports the time until the next grant.
 func BenchmarkLeaseWhenRaftsLeaderIsKilled(b *testing.B) {
 	c := newLeaseCluster(b)
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		leader := c.awaitVoters()
 		c.keepAcross([]int{(leader + 1) % leaseVoters, (leader + 2) % leaseVoters, victimAgent}, func() {
 			began := time.Now()
 			c.agents[leader].Kill()
 			l := c.hold(calmAgent)
-			measured.add("s", l.await(1).Sub(began).Seconds())
+			measured.Add("s", l.await(1).Sub(began).Seconds())
 			l.holder.end(syscall.SIGUSR1)
 		})
 		c.startAgent(leader)
@@ -185,23 +186,23 @@ func BenchmarkLeaseWhenRaftsLeaderIsKilled(b *testing.B) {
 // BenchmarkLeaseInARollingRestart reports the time for all five agents.
 func BenchmarkLeaseInARollingRestart(b *testing.B) {
 	c := newLeaseCluster(b)
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		c.keepAcross([]int{0, 1, 2, victimAgent}, func() {
 			began := time.Now()
 			c.restartAll()
-			measured.add("s", time.Since(began).Seconds())
+			measured.Add("s", time.Since(began).Seconds())
 		})
 	})
 }
 
 func BenchmarkLeaseVoterIsReplacedAfterAWipe(b *testing.B) {
 	c, voter := newLeaseCluster(b), 0
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		voter = (voter + 1) % leaseVoters
 		began := time.Now()
 		c.wipe(voter)
 		c.awaitVote(voter)
-		measured.add("s", time.Since(began).Seconds())
+		measured.Add("s", time.Since(began).Seconds())
 	})
 }
 
@@ -209,7 +210,7 @@ func BenchmarkLeaseVoterIsReplacedAfterAWipe(b *testing.B) {
 // lasts until all agents have declared each other down. In every second round the holder's agent is Raft's leader,
 // whose log can take a renewal during the partition.
 func BenchmarkLeaseAfterATotalPartition(b *testing.B) {
-	c, measured := newLeaseCluster(b), make(samples)
+	c, measured := newLeaseCluster(b), make(agenttest.Samples)
 	c.start().holder.end(syscall.SIGUSR1)
 	atLeader := false
 	for b.Loop() {
@@ -223,7 +224,7 @@ func BenchmarkLeaseAfterATotalPartition(b *testing.B) {
 		<-time.After(10*time.Second + randomPhase())
 		began := time.Now()
 		c.network.Lose(b)
-		measured.add(unit, l.takeover(began).Seconds())
+		measured.Add(unit, l.takeover(began).Seconds())
 	}
-	measured.report(b)
+	measured.Report(b)
 }

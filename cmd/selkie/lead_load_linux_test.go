@@ -16,6 +16,7 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -51,7 +52,7 @@ func renewUntil(ctx context.Context, api *client.Client, lease, holder string) (
 // BenchmarkLeaseWith200HoldersAnd200Waiters reports the time from when all holders stop until every waiter has renewed its lease.
 func BenchmarkLeaseWith200HoldersAnd200Waiters(b *testing.B) {
 	const leases = 200
-	c, measured := newLeaseCluster(b), make(samples)
+	c, measured := newLeaseCluster(b), make(agenttest.Samples)
 	c.start().holder.end(syscall.SIGUSR1)
 	for i := range leaseVoters {
 		defer c.slowDown(i, 40*time.Millisecond)()
@@ -80,10 +81,10 @@ func BenchmarkLeaseWith200HoldersAnd200Waiters(b *testing.B) {
 		stop()
 		began := time.Now()
 		clients.Wait()
-		measured.add("s", time.Since(began).Seconds())
-		measured.add("lost", float64(lost.Load()))
+		measured.Add("s", time.Since(began).Seconds())
+		measured.Add("lost", float64(lost.Load()))
 	}
-	measured.report(b)
+	measured.Report(b)
 }
 
 // BenchmarkVoterWithASlowDisk reports for how long a lease has no holder in the two minutes after a disk has become slow.
@@ -202,7 +203,7 @@ func (c *leaseCluster) runCrontabLine(lease string, pause time.Duration) (runs i
 // BenchmarkLeaseIsSeen reports the time from when a holder is told to end until a watcher and DNS at a third agent name the next.
 func BenchmarkLeaseIsSeen(b *testing.B) {
 	c := newLeaseCluster(b)
-	measureLeases(b, c, func(measured samples) {
+	measureLeases(b, c, func(measured agenttest.Samples) {
 		l, asked := c.contestPrimary(victimAgent), (c.awaitVoters()+1)%leaseVoters
 		c.awaitPrimary(asked, victimAgent)
 		seen := make(chan time.Time, 1)
@@ -217,8 +218,8 @@ func BenchmarkLeaseIsSeen(b *testing.B) {
 		<-time.After(time.Second + randomPhase())
 		began := time.Now()
 		l.holder.Signal(syscall.SIGUSR1)
-		measured.add("dns-s", c.awaitPrimary(asked, calmAgent).Sub(began).Seconds())
-		measured.add("watch-s", (<-seen).Sub(began).Seconds())
+		measured.Add("dns-s", c.awaitPrimary(asked, calmAgent).Sub(began).Seconds())
+		measured.Add("watch-s", (<-seen).Sub(began).Seconds())
 		l.takeover(began)
 	})
 }

@@ -77,7 +77,7 @@ func tlsFlags(i int) string {
 }
 
 func (c *tlsCluster) start(i int, flags string) {
-	c.agents[i] = c.machine(i).start(c.command(i, fmt.Sprintf("agent --bind %v %s", netns.Host(i), flags)))
+	c.agents[i] = c.launch(i, c.command(i, fmt.Sprintf("agent --bind %v %s", netns.Host(i), flags)))
 	c.agents[i].serves()
 }
 

@@ -70,7 +70,7 @@ func (c *tlsCluster) testHAProxy() {
 	assert.Must(c.t, os.WriteFile(path, []byte(config), 0o600))
 	proxy := exec.CommandContext(c.t.Context(), programPath(c.t, "haproxy"), "-db", "-n", "100", "-f", path)
 	proxy.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	c.machine(3).start(proxy)
+	c.launch(3, proxy)
 	for i := range c.agents {
 		c.start(i, tlsFlags(i)+fmt.Sprintf("--advertise 10.77.0.4:700%d --join 10.77.0.4:7000", i))
 	}
@@ -215,31 +215,4 @@ func (c *tlsCluster) wantNobodyDown(during time.Duration) {
 	}
 	c.t.Logf("in %v: %d probes, %d failed, %d suspicions", during,
 		c.sum(`probes_total\{.*\}`), c.sum(`probes_total\{result="failed"\}`), c.sum("suspicions_total"))
-}
-
-// makeCertificatesOfThePage runs the commands of docs/agent/encryption.md, and returns their directory.
-func makeCertificatesOfThePage(t *testing.T) string {
-	t.Helper()
-	programPath(t, "openssl")
-	sh := exec.CommandContext(t.Context(), "sh", "-ec", part(t, shipped(t, "docs/agent/encryption.md"), "^(umask[^`]*)"))
-	sh.Dir = t.TempDir()
-	if said, err := sh.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
-	return sh.Dir
-}
-
-func TestAgentsOfTheTLSPageFormACluster(t *testing.T) {
-	t.Parallel()
-	all := newMachines(t, "a 10.0.0.1", "b 10.0.0.2", "c 10.0.0.3")
-	dir := makeCertificatesOfThePage(t)
-	for _, m := range all {
-		for _, file := range []string{m.name + ".pem", m.name + ".key", "ca.pem"} {
-			assert.Must(t, os.Link(filepath.Join(dir, file), m.outside(file)))
-		}
-		m.network.Filter(t, "ip", "input", noUDP)
-		line := part(t, shipped(t, "docs/agent/encryption.md"), `^(selkie agent --bind `+m.ip.String()+` .*)`)
-		m.start(m.command(strings.Fields(line + " --name " + m.name)...)).serves()
-	}
-	wantOneCluster(t, all)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
@@ -104,7 +105,7 @@ func (c *tlsCluster) testBadRenewals() {
 
 // testRevocation revokes the last agent with the commands of the manual, which write a CRL of version 1.
 func (c *tlsCluster) testRevocation() {
-	c.shell("cp old.pem ca.pem; cp old.key ca.key; cp 2.pem c.pem\n%s", part(c.t, shipped(c.t, "docs/agent/encryption.md"), "^(touch revoked[^`]*)"))
+	c.shell("cp old.pem ca.pem; cp old.key ca.key; cp 2.pem c.pem\n%s", part(c.t, clitest.MustRead(c.t, "../../docs/agent/encryption.md"), "^(touch revoked[^`]*)"))
 	c.underLoad(2, func() {
 		c.mount(0, "trust.pem")
 		<-time.After(long.Pick(4*time.Second, time.Minute))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 )
@@ -191,7 +192,7 @@ func TestReleaseOfAHolderThatIsCutOffIsLoggedAsALoss(t *testing.T) {
 
 func TestAgentThatMayVoteHasMoreTimeToLeaveUnlessItsLimitIsSet(t *testing.T) {
 	for config, want := range map[string]time.Duration{
-		"":                                      DefaultLeaveTimeout,
+		"":                                      api.DefaultLeaveTimeout,
 		"may-vote = true":                       mayVoteLeaveTimeout,
 		"may-vote = true\nleave-timeout = '2s'": 2 * time.Second,
 	} {

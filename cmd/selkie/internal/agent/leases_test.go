@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
@@ -225,7 +226,7 @@ func TestWaitingRequestsLeaveRoomForOthersAndEndWithTheAgent(t *testing.T) {
 		for range most {
 			wantStatus(t, <-ended, http.StatusServiceUnavailable, "shutting down")
 		}
-		assert.AtMost(t, "the end", time.Since(began), DefaultLeaveTimeout/2)
+		assert.AtMost(t, "the end", time.Since(began), api.DefaultLeaveTimeout/2)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/pflag"
 )
@@ -54,9 +55,6 @@ var profiles = map[string]swim.Config{"lan": swim.LAN(1), "wan": swim.WAN(1), "l
 
 // ReadableFlag is the flag that accepts secrets which every user may read.
 const ReadableFlag = "allow-readable-secrets"
-
-// DefaultLeaveTimeout is the default of --leave-timeout.
-const DefaultLeaveTimeout = 5 * time.Second
 
 // Values of flags.
 var (
@@ -102,7 +100,7 @@ func newSettings() *settings {
 	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http://host:port in addition to the default, a Unix socket named after the port")
 	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for HTTP (default $"+socket.TokenVariable+")")
 	f.StringVar(&s.metricsTokenFile, metricsTokenFlag, "", "file with a second token for HTTP, which can only read /metrics and /discovery")
-	f.DurationVar(&s.leaveTimeout, "leave-timeout", DefaultLeaveTimeout, "time limit for leaving the cluster, which is 12s with --may-vote unless you set it")
+	f.DurationVar(&s.leaveTimeout, "leave-timeout", api.DefaultLeaveTimeout, "time limit for leaving the cluster, which is 12s with --may-vote unless you set it")
 	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for each event, or KIND,KIND:COMMAND for some; repeatable; see 'selkie help event-handlers'")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query'")
 	f.Var(cli.Choice(&s.logLevel, LevelWords), "log-level", "lowest level to log")

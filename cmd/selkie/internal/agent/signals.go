@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/logqueue"
 )
 
@@ -25,9 +26,6 @@ type signals struct {
 	drainTime atomic.Int64
 	isRestart atomic.Bool // The signal asked for a restart, which needs no drain.
 }
-
-// EndTime is the longest time between leaving the cluster and the exit.
-const EndTime = 5 * time.Second
 
 // askForSignals handles signals from now on. ctx ends with the first signal to end.
 func askForSignals(ctx context.Context) *signals {
@@ -61,7 +59,7 @@ func askForSignals(ctx context.Context) *signals {
 }
 
 // allow sets the longest time for leaving the cluster.
-func (s *signals) allow(leave time.Duration) { s.limit.Store(int64(leave + EndTime)) }
+func (s *signals) allow(leave time.Duration) { s.limit.Store(int64(leave + api.EndTime)) }
 
 // drainFor sets the drain time. It does not change a drain that has begun.
 func (s *signals) drainFor(wait time.Duration) { s.drainTime.Store(int64(wait)) }

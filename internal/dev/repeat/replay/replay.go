@@ -1,4 +1,4 @@
-// Package replay connects a test that draws a plan from a seed with the command internal/dev/repeat.
+// Package replay connects a test that draws a plan from a seed with the command internal/tools/repeat.
 //
 // The test asks [Take] before each step of its plan, which lets the command shrink a failure. It runs each seed with
 // [Test.Run], so that a failure under "go test" prints how to replay it.
@@ -109,7 +109,7 @@ var plainWord = regexp.MustCompile(`^([\w./,:=-]+|\{\})$`)
 
 // Command returns the line for a shell that runs the command with some arguments.
 func Command(args ...string) string {
-	words := []string{"go run ./internal/dev/repeat"}
+	words := []string{"go run ./internal/tools/repeat"}
 	for _, arg := range args {
 		if !plainWord.MatchString(arg) {
 			arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"

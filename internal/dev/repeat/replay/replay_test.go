@@ -53,7 +53,7 @@ func TestCommandIsLoggedAfterAFailureOrAPanicUnderGoTest(t *testing.T) {
 			defer func() { recover() }()
 			Test{Package: "./p"}.Run(r, 7, func() { test.run(r) })
 		}()
-		assert.Equal(t, name, strings.Contains(r.log.String(), "go run ./internal/dev/repeat -first 7 "), test.want)
+		assert.Equal(t, name, strings.Contains(r.log.String(), "go run ./internal/tools/repeat -first 7 "), test.want)
 	}
 }
 
@@ -66,5 +66,5 @@ func TestCommandKeepsTheFlagsThatChangeARun(t *testing.T) {
 	assert.Must(t, flags.Parse([]string{"-with", "it's late", "-seeds", "500", "-plant", "3"}))
 	test := Test{Package: "./p", Args: []string{"-seed", "{}"}, Flags: []string{"with", "without"}, Bugs: "list.txt"}
 	assert.Equal(t, "command", test.command(7, flags),
-		`go run ./internal/dev/repeat -first 7 -schedules 20 -bugs list.txt ./p -seed {} -plant=3 '-with=it'\''s late'`)
+		`go run ./internal/tools/repeat -first 7 -schedules 20 -bugs list.txt ./p -seed {} -plant=3 '-with=it'\''s late'`)
 }

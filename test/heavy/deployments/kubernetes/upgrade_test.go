@@ -1,0 +1,49 @@
+package kubernetes
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/selkie-go/selkie/test/heavy/deployments/internal/recipe"
+)
+
+// installRelease installs the latest release with its own manifests and the commands of its own page.
+func (n *namespace) installRelease() {
+	n.t.Helper()
+	repository, err := filepath.Abs(recipe.Repository)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.Run(fmt.Sprintf(`(
+		mkdir release && cd release
+		git -C '%s' archive %s deploy/kubernetes docs/agent/kubernetes.md | tar -x
+		sed -n -e "/^printf 'key=/,+1p" -e '/^kubectl apply -f .*cluster.yaml$/,+1p' docs/agent/kubernetes.md | IMAGE=%s sh -e
+	)`, repository, release, releaseImage))
+	n.finishRollout()
+}
+
+func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
+	t.Parallel()
+	for _, w := range workloads {
+		t.Run(w.name, func(t *testing.T) {
+			t.Parallel()
+			n := newNamespace(t, w)
+			n.Follow(w.choose...)
+			n.installRelease()
+			n.writeEntry()
+			key, token, old := n.secret("key"), n.secret("token"), n.readyPods()
+
+			n.guardEntry()
+			n.rollOut()
+			n.wantReplaced(old)
+			n.wantEntry()
+			if n.secret("key") != key || n.secret("token") != token {
+				t.Error("the Secret has changed")
+			}
+			if images := n.Run("kubectl get pods -o jsonpath='{.items[*].spec.containers[*].image}' | xargs -n 1 | sort -u"); images != image+"\n" {
+				t.Errorf("the pods run %s", images)
+			}
+		})
+	}
+}

@@ -1,0 +1,60 @@
+package recipes
+
+import (
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// mapRecipe returns the first two shell blocks of a section of the guide to maps.
+func mapRecipe(t *testing.T, heading string) (first, second string) {
+	t.Helper()
+	_, section, _ := strings.Cut(shipped(t, "docs/agent/maps.md"), "## "+heading)
+	blocks := regexp.MustCompile("```sh\n([^`]*)```").FindAllStringSubmatch(section, 2)
+	return blocks[0][1], blocks[1][1]
+}
+
+// wantScriptEnding runs a script beside a ready agent, and checks the end of its output.
+func wantScriptEnding(t *testing.T, script, want string) {
+	t.Helper()
+	m := newMachines(t, "laptop 10.0.0.2")[0]
+	for _, program := range []string{"sh", "mv", "date", "sleep", "cat"} {
+		m.install("/bin/"+program, "/usr/bin/"+program)
+	}
+	m.write("/dev/null", "", 0o666)
+	m.mkdir("/tmp")
+	c := m.command("sh", "-ec", `selkie agent --bind 127.0.0.1 >/dev/null 2>&1 &
+		selkie wait --ready
+		`+script)
+	c.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID // The agent ends with the shell.
+	output, err := c.CombinedOutput()
+	if err != nil || !strings.HasSuffix(string(output), want) {
+		t.Errorf("the recipe ends with %v, and prints:\n%s", err, output)
+	}
+}
+
+func TestBackupRecipeRestoresAMap(t *testing.T) {
+	t.Parallel()
+	backup, restore := mapRecipe(t, "Back up and restore")
+	wantScriptEnding(t, `selkie map set settings rate 100
+		`+backup+`
+		mv settings-*.jsonl dated
+		mv dated settings-20270101-030000.jsonl
+		selkie map set settings rate 0
+		selkie map set settings mistake 1
+		`+restore+`
+		echo result: $(selkie map list settings)`, "result: rate=100\n")
+}
+
+func TestReaderOfAVersionWaitsIfItsNameArrivesFirst(t *testing.T) {
+	t.Parallel()
+	writer, reader := mapRecipe(t, "Switch to a new version")
+	wantScriptEnding(t, `echo new rules > rules.json
+		selkie map set rules current v2
+		(`+reader+`) 2> said &
+		until [ -s said ]; do sleep 0.1; done
+		`+writer+`
+		wait $!
+		cat rules.active`, "new rules\n")
+}
