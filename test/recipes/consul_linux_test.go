@@ -20,6 +20,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -155,27 +156,44 @@ func BenchmarkBesideConsul(b *testing.B) {
 		return took
 	}
 	await(1)
-	measureIdle(b, all)
-	worst := make(map[string]float64)
-	for range 4 {
-		for want, event := range []string{"drop", "return"} {
-			<-time.After(rand.N(10 * time.Second))
-			if want == 0 {
-				assert.Must(b, server.Close())
-			} else {
-				server = m.startWebServer(netip.Addr{}, 8080)
-			}
-			for r, took := range await(want) {
-				worst[r.name+"-"+event+"-s"] = max(worst[r.name+"-"+event+"-s"], took.Seconds())
+	b.Run("idle", func(b *testing.B) { measureIdle(b, all) })
+	b.Run("checks", func(b *testing.B) {
+		worst := make(map[string]float64)
+		for range 4 {
+			for want, event := range []string{"drop", "return"} {
+				<-time.After(rand.N(10 * time.Second))
+				if want == 0 {
+					assert.Must(b, server.Close())
+				} else {
+					server = m.startWebServer(netip.Addr{}, 8080)
+				}
+				for r, took := range await(want) {
+					worst[r.name+"-"+event+"-s"] = max(worst[r.name+"-"+event+"-s"], took.Seconds())
+				}
 			}
 		}
-	}
-	for unit, seconds := range worst {
-		b.ReportMetric(seconds, unit)
-	}
+		for unit, seconds := range worst {
+			b.ReportMetric(seconds, unit)
+		}
+	})
 	for _, r := range all {
-		r.measureQueries(b, conns[r])
+		r.fill()
 	}
+	<-time.After(10 * time.Second)
+	b.Run("queries", func(b *testing.B) {
+		for _, r := range all {
+			r.measureQueries(b, conns[r])
+		}
+	})
+	b.Run("changes", func(b *testing.B) {
+		measured := make(agenttest.Samples)
+		for range 3 {
+			for _, r := range all {
+				measured.Add(r.name+"-p99-ms", r.measureChanges(b, conns[r]).Seconds()*1000)
+			}
+		}
+		measured.Report(b)
+	})
 }
 
 func measureIdle(b *testing.B, all []*serviceRegistry) {
@@ -193,16 +211,21 @@ func measureIdle(b *testing.B, all []*serviceRegistry) {
 	}
 }
 
-// measureQueries reports the cost of queries beside 1,000 instances, and their latency while one changes every 100 ms.
-func (r *serviceRegistry) measureQueries(b *testing.B, conn net.Conn) {
+// instances is how many instances a registry has while its queries are measured.
+const instances = 1000
+
+func (r *serviceRegistry) fill() {
 	next := 0
-	for service, count := range map[string]int{"s3": 3, "s30": 30, "s300": 300, "rest": 667} {
+	for service, count := range map[string]int{"s3": 3, "s30": 30, "s300": 300, "rest": instances - 333} {
 		for range count {
 			r.register(next%registryAgents, service, instanceAddr(next), true)
 			next++
 		}
 	}
-	<-time.After(10 * time.Second)
+}
+
+// measureQueries reports the cost of queries.
+func (r *serviceRegistry) measureQueries(b *testing.B, conn net.Conn) {
 	for _, service := range []string{"s3", "s30", "s300", "blue.s3", "blue.s30", "blue.s300"} {
 		if r.ask(conn, service) <= 0 { // The baseline has no labels.
 			continue
@@ -215,13 +238,17 @@ func (r *serviceRegistry) measureQueries(b *testing.B, conn net.Conn) {
 		after, _ := usageOf(b, r.asked)
 		b.ReportMetric(float64(queries)/(after-before).Seconds(), r.name+"-"+service+"/CPU-s")
 	}
+}
+
+// measureChanges returns the 99th percentile of a query while one instance changes every 100 ms.
+func (r *serviceRegistry) measureChanges(b *testing.B, conn net.Conn) time.Duration {
 	changing, stop := context.WithTimeout(b.Context(), 15*time.Second)
 	defer stop()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for i := 0; changing.Err() == nil; i++ {
-			r.register(i/2%registryAgents, "s30", instanceAddr(next), i%2 == 0)
+		for i := 0; changing.Err() == nil || i%2 == 1; i++ {
+			r.register(i/2%registryAgents, "s30", instanceAddr(instances), i%2 == 0)
 			<-time.After(100 * time.Millisecond)
 		}
 	}()
@@ -233,5 +260,5 @@ func (r *serviceRegistry) measureQueries(b *testing.B, conn net.Conn) {
 	}
 	<-done
 	slices.Sort(latencies)
-	b.ReportMetric(latencies[len(latencies)*99/100].Seconds()*1000, r.name+"-p99-ms")
+	return latencies[len(latencies)*99/100]
 }

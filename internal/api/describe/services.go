@@ -22,28 +22,40 @@ import (
 // moved counts at its new address. meant are the services that this member should offer, which are listed even if unannounced.
 func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.Service {
 	all := []client.Service{}
-	add := func(m selkie.Member, s selkie.Service) {
-		all = append(all, client.Service{
-			Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s),
-			Stale: IsRestarting(m) && s.Failure == "" && Drain(m) == "", Token: s.Token, Labels: s.Labels,
-		})
-	}
+	var services []selkie.Service
 	listed := slices.Collect(members)
 	moves := sync.OnceValue(func() map[string]string { return Moves(listed) })
 	for _, m := range listed {
 		if (m.State == selkie.Left && !HasLeftForRestart(m)) || (!m.State.Active() && moves()[m.Addr().String()] != "") {
 			continue
 		}
-		for s := range m.Services() {
-			add(m, s)
-		}
+		services = slices.AppendSeq(services[:0], m.Services())
 		if m.Self {
-			for _, s := range unannounced(m, meant) {
-				add(m, s)
-			}
+			services = append(services, unannounced(m, services, meant)...)
 		}
+		all = appendOffers(all, m, services)
 	}
 	slices.SortStableFunc(all, func(a, b client.Service) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Addr.Compare(b.Addr)) })
+	return all
+}
+
+// appendOffers appends an offer for each of some services of a member.
+func appendOffers(all []client.Service, m selkie.Member, services []selkie.Service) []client.Service {
+	if len(services) == 0 {
+		return all
+	}
+	name := Ref(m).Name
+	isKept := IsRestarting(m) && Drain(m) == ""
+	all = slices.Grow(all, len(services))
+	for _, s := range services {
+		o := client.Service{Name: s.Name, Addr: s.Addr, Member: name, MemberAddr: m.Addr(), Token: s.Token, Labels: s.Labels}
+		o.Usable = m.Usable(s)
+		o.Stale = isKept && s.Failure == ""
+		if !o.Usable {
+			o.Reason = Unusable(m, s)
+		}
+		all = append(all, o)
+	}
 	return all
 }
 
@@ -135,8 +147,7 @@ func WithoutReplaced(offers []client.Service) []client.Service {
 }
 
 // unannounced returns the services in meant that a member has no tag for, each with a failure that says so.
-func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Service) {
-	announced := slices.Collect(m.Services())
+func unannounced(m selkie.Member, announced, meant []selkie.Service) (missing []selkie.Service) {
 	for _, s := range meant {
 		s.Addr, _, _ = servicetag.Parse(s.Name, servicetag.Format(s.Addr, ""), m.Addr().Addr())
 		if !slices.ContainsFunc(announced, func(a selkie.Service) bool { return a.Name == s.Name && a.Addr == s.Addr }) {

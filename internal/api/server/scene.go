@@ -68,6 +68,7 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 		shown.Drained = escape.Line(describe.Drain(m))
 	}
 	zone := describe.Zone(m)
+	shown.Services = slices.Grow(shown.Services, len(offers))
 	for _, o := range offers {
 		offer := describe.Offer(m, zone, o)
 		if offer.Down {
