@@ -235,7 +235,7 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 			hadList = c.cfg.HasList()
 			return hasWitness()
 		})
-		if err != nil || c.askAll(ctx, q, witnesses, called) {
+		if err != nil || c.runRound(ctx, q, witnesses, called) {
 			return
 		}
 		// Members that start together get the list at about the same time, and only then can they answer.
