@@ -67,7 +67,7 @@ func TestFailuresAreHeldToTheTable(t *testing.T) {
 	same := func(falseDownRow) float64 { return 100 }
 	out = Outcome{}
 	concludeInterval(observed(same, same), &out)
-	if failed := out.failed(); len(failed) != 6 {
+	if failed := out.failed(); len(failed) != 5 {
 		t.Errorf("if nothing changes anything, this is out of range: %v", failed)
 	}
 }

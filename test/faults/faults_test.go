@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -262,7 +263,9 @@ func (c *cluster) removeMembers() {
 		for m := range p.Members() {
 			_, isOff := c.unpowered.Load(m.Addr())
 			if m.State == selkie.Down && !isOff && c.rand.IntN(2) == 0 {
-				c.broadcasts.hasRemoved = true
+				if slices.ContainsFunc(c.running(), func(q *process) bool { return q.Self().Addr() == m.Addr() }) {
+					c.broadcasts.hasRemoved = true
+				}
 				c.note("", "%v removes %v: %v", p, m, p.Remove(m.ID))
 			}
 		}

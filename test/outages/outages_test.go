@@ -38,24 +38,24 @@ func cutLink(s *site, failed, others []int) []int {
 
 func TestCallersLeaveSilentServers(t *testing.T) {
 	for _, c := range []struct {
-		name         string
-		fault        fault
-		failed, size int
-		limit        time.Duration
+		name          string
+		fault         fault
+		failed, size  int
+		median, worst time.Duration
 	}{
-		{"power", powerCut, 1, 9, 3500 * time.Millisecond},
-		{"freeze", freeze, 1, 9, 3500 * time.Millisecond},
-		{"power", powerCut, 10, 30, 4 * time.Second},
-		{"power", powerCut, 30, 90, 4 * time.Second},
-		{"power", powerCut, 67, 200, 4 * time.Second},
-		{"power", powerCut, 6, 9, 4 * time.Second},
-		{"power", powerCut, 20, 30, 4 * time.Second},
+		{"power", powerCut, 1, 9, 3500 * time.Millisecond, 5250 * time.Millisecond},
+		{"freeze", freeze, 1, 9, 3500 * time.Millisecond, 5250 * time.Millisecond},
+		{"power", powerCut, 10, 30, 4 * time.Second, 6 * time.Second},
+		{"power", powerCut, 30, 90, 4 * time.Second, 6 * time.Second},
+		{"power", powerCut, 67, 200, 4 * time.Second, 6 * time.Second},
+		{"power", powerCut, 6, 9, 4 * time.Second, 6 * time.Second},
+		{"power", powerCut, 20, 30, 4 * time.Second, 6 * time.Second},
 		// TODO: A caller sometimes gets no hint about a server (rule P1) until it probes that server
 		// itself. About one cut in a hundred then takes over 5 s, so this row fails in about one of
 		// 200 runs.
-		{"zones", cutLink, 3, 9, 5 * time.Second},
-		{"zones", cutLink, 10, 30, 5 * time.Second},
-		{"link", cutLink, 1, 9, 30 * time.Second}, // One side has to probe the other.
+		{"zones", cutLink, 3, 9, 5 * time.Second, 7500 * time.Millisecond},
+		{"zones", cutLink, 10, 30, 5 * time.Second, 7500 * time.Millisecond},
+		{"link", cutLink, 1, 9, 30 * time.Second, 45 * time.Second}, // One side has to probe the other.
 	} {
 		t.Run(fmt.Sprintf("%s/%d of %d", c.name, c.failed, c.size), func(t *testing.T) {
 			t.Parallel()
@@ -63,14 +63,14 @@ func TestCallersLeaveSilentServers(t *testing.T) {
 			var busiest []float64
 			layout{size: c.size, callers: 1}.eachSeed(t, func(s *site) {
 				failed, others := s.drawServers(c.failed)
-				o := s.observe(c.limit+20*time.Second, c.fault(s, failed, others), failed)
+				o := s.observe(c.median+20*time.Second, c.fault(s, failed, others), failed)
 				listed = append(listed, o.listed)
 				missing = append(missing, o.missing)
 				busiest = append(busiest, float64(o.busiest/len(others)))
 			})
-			report(t, "the time for which they are listed", listed, c.limit)
-			report(t, "the time for which healthy ones are missing", missing, 0)
-			report(t, "the packets of a member in the busiest second", busiest, 700)
+			report(t, "the time for which they are listed", listed, c.median, c.worst)
+			report(t, "the time for which healthy ones are missing", missing, 0, 0)
+			report(t, "the packets of a member in the busiest second", busiest, 700, 1050)
 		})
 	}
 }
@@ -104,8 +104,8 @@ func TestOneFailureCostsFewPacketsAndEndsItsService(t *testing.T) {
 		time.Sleep(time.Until(began.Add(20 * time.Second)))
 		rates = append(rates, float64(s.network.Sent().Since(before).Packets/8)/20)
 	})
-	report(t, "the time for which the only server is listed", gone, 7*time.Second)
-	report(t, "the packets of a member in a second", rates, 6)
+	report(t, "the time for which the only server is listed", gone, 7*time.Second, 10500*time.Millisecond)
+	report(t, "the packets of a member in a second", rates, 6, 9)
 }
 
 func TestIdleMembersSendNoPings(t *testing.T) {
@@ -137,8 +137,8 @@ func TestLossOmitsNoHealthyServer(t *testing.T) {
 				missing = append(missing, o.missing)
 				rates = append(rates, float64(o.packets/size/int(d.Seconds())))
 			})
-			report(t, "the time for which healthy ones are missing", missing, 0)
-			report(t, "the packets of a member in a second", rates, 20)
+			report(t, "the time for which healthy ones are missing", missing, 0, 0)
+			report(t, "the packets of a member in a second", rates, 20, 30)
 		})
 	}
 }
@@ -159,7 +159,7 @@ func TestPausedCallerOmitsNoHealthyServer(t *testing.T) {
 			missing = append(missing, s.observe(12300*time.Millisecond, all[:1], nil).missing)
 		}
 	})
-	report(t, "the time for which healthy ones are missing", missing, 0)
+	report(t, "the time for which healthy ones are missing", missing, 0, 0)
 }
 
 func TestCallersThatLoseGossipKeepTheirEndpoints(t *testing.T) {
@@ -177,8 +177,8 @@ func TestCallersThatLoseGossipKeepTheirEndpoints(t *testing.T) {
 				assert.Must(s.t, err)
 				assert.Equal(s.t, "a stale endpoint remains", slices.ContainsFunc(set.All(), func(e selkie.Endpoint) bool { return e.Stale }), false)
 			})
-			report(t, "the time for which endpoints are missing meanwhile", during, time.Second)
-			report(t, "the same time afterwards", after, time.Second)
+			report(t, "the time for which endpoints are missing meanwhile", during, time.Second, 1500*time.Millisecond)
+			report(t, "the same time afterwards", after, time.Second, 1500*time.Millisecond)
 		})
 	}
 }
@@ -197,7 +197,7 @@ func TestServerReturnsWhenItsLinkIsRepaired(t *testing.T) {
 		s.cut(0, nil, nil)
 		missing = append(missing, s.observe(10*time.Second, callers, nil).missing)
 	})
-	report(t, "the time for which it is still missing", missing, 1100*time.Millisecond)
+	report(t, "the time for which it is still missing", missing, 1100*time.Millisecond, 1650*time.Millisecond)
 }
 
 // Until a relay has reached one of the servers, the caller cannot tell such a firewall from a power cut.
@@ -216,7 +216,7 @@ func TestFirewallThatBlocksOnlyGossipOmitsNoMajority(t *testing.T) {
 		}
 		times = append(times, omitted)
 	})
-	report(t, "the time for which most are omitted", times, 3*time.Second)
+	report(t, "the time for which most are omitted", times, 3*time.Second, 4500*time.Millisecond)
 }
 
 func TestServerThatOnlyStreamsReachStays(t *testing.T) {
@@ -267,8 +267,8 @@ func TestClustersOverConnections(t *testing.T) {
 				listed = append(listed, o.listed)
 				missing = append(missing, o.missing)
 			})
-			report(t, fmt.Sprintf("the time for which %d are listed", count), listed, 10*time.Second)
-			report(t, "the time for which healthy ones are missing", missing, 0)
+			report(t, fmt.Sprintf("the time for which %d are listed", count), listed, 10*time.Second, 15*time.Second)
+			report(t, "the time for which healthy ones are missing", missing, 0, 0)
 		}
 	})
 	t.Run("partition", func(t *testing.T) {

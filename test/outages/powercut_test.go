@@ -181,9 +181,9 @@ func TestOneMachineStaysOffAfterAPowerCut(t *testing.T) {
 					time.Sleep(30 * time.Second)
 					r.wantListedAsDown(living, dead)
 				})
-				report(t, "the time until a member is ready", always, 15*time.Second)
-				report(t, "the same if a ready member answers", append(withAnswer, 0), 4*time.Second)
-				report(t, "the time for which the dead one is served", served, 0)
+				report(t, "the time until a member is ready", always, 15*time.Second, 22500*time.Millisecond)
+				report(t, "the same if a ready member answers", append(withAnswer, 0), 4*time.Second, 6*time.Second)
+				report(t, "the time for which the dead one is served", served, 0, 0)
 			})
 		}
 	}
@@ -297,10 +297,10 @@ func TestEverydayStarts(t *testing.T) {
 				packets = append(packets, float64(r.network.Sent().Since(sentBefore).Packets))
 				nodetest.Settle(r.t, r.nodes, func(n *selkie.Node) bool { return n.Problems() == nil && nodetest.Count(n, selkie.Alive) == r.size })
 			})
-			report(t, "the time until a member is ready", ready, 3*time.Second)
-			report(t, "the time until it knows its cluster", knows, 4*time.Second)
-			report(t, "the lines in all logs", lines, 70)
-			report(t, "the packets", packets, 1600)
+			report(t, "the time until a member is ready", ready, 3*time.Second, 4500*time.Millisecond)
+			report(t, "the time until it knows its cluster", knows, 4*time.Second, 6*time.Second)
+			report(t, "the lines in all logs", lines, 70, 105)
+			report(t, "the packets", packets, 1600, 2400)
 		})
 	}
 }

@@ -233,10 +233,10 @@ func (s *site) follow(ctx context.Context, caller int, failed []int) (o observat
 	return o
 }
 
-// report prints the worst and the median of some figures. A seed does not fix the order of goroutines, and so a rare run is
-// slower than the worst of 20 usually is. The test therefore fails if a figure exceeds the limit by half, or if the median
-// of at least three exceeds it at all.
-func report[T time.Duration | float64](t *testing.T, what string, figures []T, limit T) {
+// report prints the worst and the median of some figures, and fails if either exceeds its limit. A
+// median needs at least three figures. A seed does not fix the order of goroutines, so a rare run is
+// slower than the worst of 20 usually is.
+func report[T time.Duration | float64](t *testing.T, what string, figures []T, medianLimit, worstLimit T) {
 	t.Helper()
 	slices.Sort(figures)
 	worst, median := figures[len(figures)-1], figures[len(figures)/2]
@@ -244,7 +244,7 @@ func report[T time.Duration | float64](t *testing.T, what string, figures []T, l
 	if *period != 0 { // The limits are those of the default settings.
 		return
 	}
-	if worst > limit+limit/2 || (len(figures) >= 3 && median > limit) {
-		t.Errorf("%s: want at most %v", what, limit)
+	if worst > worstLimit || (len(figures) >= 3 && median > medianLimit) {
+		t.Errorf("%s: want at most %v at worst, and %v in the median", what, worstLimit, medianLimit)
 	}
 }
