@@ -3,7 +3,8 @@
 
 .PHONY: all test real check race fuzz sim mutants compat soak bench lint help
 
-all: test check race ## Run the tests and the checks (the default)
+# Run the tests and the checks. This is the default.
+all: test check race
 
 .PHONY: quick
 quick: ## Check your change in a few minutes: everything since origin/main, or since the commit BASE
@@ -16,7 +17,8 @@ test: ## Run the short tests
 long: ## Run the short and the long tests
 	SELKIE_LONG=1 go test -timeout 30m work
 
-slowest: ## List the short tests that take the most time
+# List the short tests that take the most time.
+slowest:
 	.ci/slowest
 
 release-check: ## Run what must pass before a release besides .ci/run, or only PARTS; takes hours
@@ -26,31 +28,40 @@ real: ## Test clusters of real processes, which a busy machine can fail: run not
 	.ci/real
 
 .PHONY: browser verdicts screenshots
-browser: ## Test the page in chromium, with real agents and 1,000 simulated members
+# Test the page in chromium, with real agents and 1,000 simulated members.
+browser:
 	cd test/heavy/browser && GOWORK=off go test -count=1 -v -run Page
 
-verdicts: ## Kill and pause real agents 50 times each, and check what 'selkie why' says
+# Kill and pause real agents 50 times each, and check what 'selkie why' says.
+verdicts:
 	cd test/heavy/browser && GOWORK=off go test -count=1 -v -run Verdicts
 
-screenshots: ## Start nine real agents, and take the manual's picture of the web UI in chromium
+# Start nine real agents, and take the manual's picture of the web UI in chromium.
+screenshots:
 	cd test/heavy/browser && WEB_UI_PNG="$(CURDIR)/docs/figures/web-ui.png" GOWORK=off go test -count=1 -timeout 5m -v -run Screenshot
 
-check: ## Run the checks: format, vet, other platforms, each module alone, a fresh clone
+# Run the checks: format, vet, other platforms, each module alone, a fresh clone.
+check:
 	.ci/check all
 
-race: ## Run the short tests under the race detector
+# Run the short tests under the race detector.
+race:
 	.ci/race
 
-fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
+# Fuzz every target for ten minutes, or FUZZTIME.
+fuzz:
 	.ci/fuzz $(or $(FUZZTIME),10m)
 
-sim: ## Run all simulations: seeds, planted bugs, 32 bits, experiments
+# Run all simulations: seeds, planted bugs, 32 bits, experiments.
+sim:
 	.ci/sim all
 
-mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes hours
+# Change the code in thousands of small ways, and print which changes no test notices; takes hours.
+mutants:
 	@status=0; for package in swim swim/internal/* internal/heap transport/sealed internal/replica . $(filter-out %/feature %/testhook,$(wildcard internal/node/*)); do go run ./lab mutate --package $$package || status=1; done; exit $$status
 
-compat: ## Run the tests of Serf, Alertmanager, dskit, ckit and Olric on our memberlist and on the original
+# Run the tests of Serf, Alertmanager, dskit, ckit and Olric on our memberlist and on the original.
+compat:
 	cd memberlist/compat && GOWORK=off go run . && GOWORK=off go test -count 1 .
 
 .PHONY: upgrade
@@ -58,35 +69,43 @@ upgrade: ## Compare with the latest release, or RELEASE, and upgrade a cluster o
 	.ci/compat $(if $(RELEASE),-release $(RELEASE))
 
 .PHONY: wine arm64
-wine: ## Run the demo and the tests for Windows under wine
+# Run the demo and the tests for Windows under wine.
+wine:
 	.ci/wine
 
-arm64: ## Run the tests for linux/arm64 under qemu
+# Run the tests for linux/arm64 under qemu.
+arm64:
 	.ci/arm64
 
-soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger
+# Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger.
+soak:
 	go build -o bin/lab ./lab
 	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
 
 .PHONY: seeds
 seeds: first = $(or $(SEED),$(shell date +%s))
-seeds: ## Run 1,000 fresh, repeatable seeds of whole nodes, or SEEDS from SEED on, and shrink a failure
+# Run 1,000 fresh, repeatable seeds of whole nodes, or SEEDS from SEED on, and shrink a failure.
+seeds:
 	go run ./internal/tools/repeat -first $(first) -seeds $(or $(SEEDS),1000) -times $(or $(TIMES),1) -optimize ./test/faults -test.run KeepTheir -seed {}
 	go run ./internal/tools/repeat -first $(first) -seeds $$((($(or $(SEEDS),1000) + 4) / 5)) -times $(or $(TIMES),1) -optimize ./leader -test.run NeverOverlap -first {} -seeds 1
 
 .PHONY: headline
-headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
+# Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes.
+headline:
 	go run ./internal/tools/headline
 
 .PHONY: everyday
-everyday: ## Print the table of everyday conditions beside the latest release, in virtual time; takes about 10 minutes
+# Print the table of everyday conditions beside the latest release, in virtual time; takes about 10 minutes.
+everyday:
 	go run ./internal/tools/everyday
 
 .PHONY: balancers
-balancers: ## Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 25 minutes
+# Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 25 minutes.
+balancers:
 	.ci/balancers figures
 
-bench: ## Print the figures of the protocol, then those of other implementations
+# Print the figures of the protocol, then those of other implementations.
+bench:
 	go test ./swim -run '^$$' -bench .
 	cd test/implementations && go test -run '^$$' -bench .
 
@@ -99,20 +118,24 @@ package: ## Build bin/selkie.deb and bin/selkie.rpm for this machine's architect
 
 .PHONY: vuln deploy release picture
 
-vuln: ## Look for known vulnerabilities in the published modules
+# Look for known vulnerabilities in the published modules.
+vuln:
 	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./... ./cmd/selkie/... ./leader/... ./memberlist/... ./prom/...
 	cd selkiegrpc && GOWORK=off go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
-deploy: ## Run the manifests and the compose file on a real Kubernetes and Docker; needs root on Debian 12
+# Run the manifests and the compose file on a real Kubernetes and Docker; needs root on Debian 12.
+deploy:
 	.ci/deploy
 
-release: ## Build and test the release VERSION in a clone; publishes nothing
+# Build and test the release VERSION in a clone; publishes nothing.
+release:
 	.ci/release $(VERSION)
 
-picture: ## Run the demo, and draw it for the README
+# Run the demo, and draw it for the README.
+picture:
 	go build -o bin/ ./cmd/selkie ./internal/tools/demosvg
 	bin/selkie demo | bin/demosvg >bin/demo.svg
 	mv bin/demo.svg docs/figures/demo.svg
 
-help: ## List the targets
+help: ## List these targets; .ci/README.md has the others
 	@sed -nE 's/^([a-z0-9-]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 16

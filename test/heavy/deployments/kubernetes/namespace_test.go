@@ -14,8 +14,12 @@ import (
 
 // The nodes of .ci/kubernetes have these images.
 const (
-	image        = "example.test/selkie:dev"
-	release      = "5addad0a" // 0.6
+	image = "example.test/selkie:dev"
+)
+
+// These name the latest release and its image. .ci/kubernetes sets the variable.
+var (
+	release      = os.Getenv("LATEST_RELEASE")
 	releaseImage = "example.test/selkie:" + release
 )
 
