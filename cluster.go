@@ -1,18 +1,12 @@
 package selkie
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/insight"
-	"github.com/selkie-go/selkie/internal/node/delivery"
-	"github.com/selkie-go/selkie/internal/node/identity"
-	"github.com/selkie-go/selkie/internal/node/replication"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // This file holds the methods for checking a node's readiness and for leaving the cluster.
@@ -100,154 +94,4 @@ func (n *Node) Problems() []Problem {
 		all = append(all, Problem{Kind: ProblemKind(p.Kind), Since: p.Since, Text: p.Text})
 	}
 	return all
-}
-
-// Leave hands pending writes, broadcasts and answers over to other members, and then announces the node's departure.
-// The others get [EventLeft], not [EventDown]. Once Leave is called, writes, broadcasts and new incoming messages are
-// refused. After it returns, the node stays out of the cluster until it is closed or joins again.
-//
-// If Leave returns nil, every active member has our broadcasts, and at least one remaining member, if any, has the
-// maps. If that is not confirmed in time, the node leaves all the same, and the error wraps [ErrUnconfirmed]. Each of
-// the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends first, the announcement goes on, and
-// that is an error if Leave had less than one LeaveTimeout in all. So the node leaves even if the context has ended
-// before the call. Values of a map in [Config.Merge] are confirmed only by a member that also has that map's merge
-// function. Leaving again does nothing, and reports the same handover.
-func (n *Node) Leave(ctx context.Context) error {
-	var d *identity.Departure
-	var isFirst bool
-	var most time.Duration
-	began := time.Now()
-	err := n.loop.Do(func() {
-		d, isFirst = n.self.BeginLeave()
-		most = n.core.Config().LeaveTimeout
-	})
-	if err != nil {
-		return err
-	}
-	if isFirst {
-		d.Finish(n.handOver(ctx, most))
-	} else {
-		select {
-		case <-d.Done():
-		case <-ctx.Done():
-			return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
-		}
-	}
-	err = n.announceLeave(ctx, d, began.Add(most))
-	if d.Err() != nil {
-		return errors.Join(d.Err(), err)
-	}
-	return err
-}
-
-// announceLeave returns when other members have heard that we leave, unless we have come back meanwhile. If the
-// context ends after the time limit, it returns nil, because the leave has had its full time.
-func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit time.Time) error {
-	done := make(chan struct{})
-	err := n.loop.DoErr(func() error {
-		if !n.self.IsPending(d) {
-			close(done)
-			return nil
-		}
-		if box := n.datagrams.Box(); box != nil {
-			box.Forget() // do not repeat packets in which we are alive
-		}
-		err := n.core.Leave(n.out)
-		if err != nil && !errors.Is(err, swim.ErrLeft) {
-			return fmt.Errorf("selkie: %w", err)
-		}
-		n.self.NotifyLeft(done)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	n.liveness.AwaitGoodbyes(ctx)
-	select {
-	case <-done:
-		n.loop.DoIfOpen(func() {}) // An empty call waits until the loop has published our new state.
-		return nil
-	case <-ctx.Done():
-		if time.Now().After(limit) {
-			return nil
-		}
-		return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
-	case <-n.loop.Stopped():
-		return ErrClosed
-	}
-}
-
-// ErrUnconfirmed means that other members have not confirmed some data of this node. It may still
-// arrive while the node runs. [Node.Sync] and [Node.Leave] wrap it.
-var ErrUnconfirmed = delivery.ErrUnconfirmed
-
-// Sync waits until all writes that this node has made to its maps are on its disk, if it has a [Config.DataDir], and
-// at another member, if there is an active one. If Sync returns nil, the writes survive a crash of this node or, with
-// a DataDir, a crash of all members. A node that is not [Node.Ready] does not count as alone. Values of a map in
-// [Config.Merge] need a member that also has that map's merge function.
-//
-// If the disk fails, the error has the reason. If the context ends before a member has confirmed the
-// writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before the call
-// always gives that error.
-func (n *Node) Sync(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", ErrUnconfirmed, context.Cause(ctx))
-	}
-	ctx, cancel := n.loop.UntilClosed(ctx)
-	defer cancel()
-	last := n.maps.replicated.Hurry()
-	if err := n.storage.SyncMaps(ctx); err != nil {
-		return err
-	}
-	for {
-		notReady := n.Ready() // Ready goes first, or a join after Sync would make the node seem ready and alone.
-		isConfirmed, err := n.maps.replicated.Sync(ctx, last)
-		switch {
-		case n.isClosed():
-			return ErrClosed
-		case err != nil:
-			return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
-		case isConfirmed || (notReady == nil && n.Ready() == nil):
-			return nil
-		case !n.Self().State.Active():
-			return errors.Join(ErrUnconfirmed, notReady)
-		}
-		err = n.loop.Await(ctx, func() bool { return n.core.NumActive() > 0 || !n.core.Self().Active() || n.readiness.IsReady() })
-		err = cmp.Or(err, context.Cause(ctx))
-		if err != nil {
-			return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
-		}
-	}
-}
-
-// handOver waits until other members have our pending writes, broadcasts and answers, but no longer than most. It
-// reserves a quarter of the context's remaining time for announcing the departure.
-func (n *Node) handOver(ctx context.Context, most time.Duration) error {
-	if n.wire.Foreign() {
-		return nil
-	}
-	if deadline, ok := ctx.Deadline(); ok {
-		most = min(most, time.Until(deadline)/4*3)
-	}
-	ctx, cancel := context.WithTimeout(ctx, most)
-	defer cancel()
-	ctx, stop := n.loop.UntilClosed(ctx)
-	defer stop()
-	notReady := n.Ready()
-	if err := replication.AwaitJoinedOrSent(ctx, n.maps.replicated, n.broadcasts); err != nil {
-		return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
-	}
-	var mapsErr, broadcastsErr error
-	var all sync.WaitGroup
-	all.Go(func() { mapsErr = n.maps.replicated.HandOver(ctx) })
-	all.Go(func() { broadcastsErr = n.broadcasts.HandOver(ctx) })
-	all.Wait()
-	deliveriesErr := n.deliveries.HandOver(ctx) // Answers go last, because handlers keep producing them.
-	if broadcastsErr == nil {
-		broadcastsErr = n.broadcasts.HandOver(ctx) // Members that have come back meanwhile need the broadcasts too.
-	}
-	if err := errors.Join(mapsErr, broadcastsErr, deliveriesErr); err != nil {
-		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
-	}
-	return nil
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/selkie-go/selkie/internal/node/delivery"
 )
 
-// ErrNoTopic means that a member has neither listed the name in [Config.Topics] nor called [Node.Topic] with it, or is
-// too old to have topics.
-var ErrNoTopic = delivery.ErrNoTopic
-
 // A Topic carries the messages of one component of a program. They arrive only at the topic of the same name, and never in
 // [Node.Receive]. Each topic has queues of its own, with the same limits as the node's, so a component that does not keep up with
 // its messages delays no other. All topics share the buffer for answers, and a limit of 16,384 unanswered requests.

@@ -168,8 +168,11 @@ type Config struct {
 }
 
 // MaxTransmissions bounds how often one update is sent, whatever [Config.Transmissions]
-// says. It is 63.
-const MaxTransmissions = ring.MaxSent
+// says.
+const MaxTransmissions = 63
+
+// This fails to compile unless the queue of updates has the same limit.
+var _ = [1]struct{}{}[MaxTransmissions-ring.MaxSent]
 
 // maxIndirect bounds Config.IndirectProbes, maxHealth Config.MaxHealth.
 const (

@@ -1,0 +1,113 @@
+package selkie
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file keeps the departed members of the view in step with the core and with [Node.Forget].
+
+// How often the view is compared with the core, which does not notify that it forgets a member,
+// or learns of one that was down before: soon if their sizes differ, and now and then in case
+// the sizes only seem to agree.
+const (
+	compareSoon = time.Second
+	compareRest = time.Minute
+)
+
+// compareDue returns when to compare the view with the core.
+func (p *publisher) compareDue() swim.Instant {
+	if s := p.core.Stats(); s.LateDepartures != p.departures || s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+p.arrivals.Len()+len(p.forgotten) {
+		return p.compared.Add(compareSoon)
+	}
+	return p.compared.Add(compareRest)
+}
+
+// compare makes the view hold ourselves and the known members, without hidden members.
+func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(swim.Addr) bool, now time.Time) {
+	for m := range known {
+		if !isHidden(m.ID.Addr()) {
+			d.set(memberOf(m, now))
+		}
+	}
+	var forgotten []swim.Addr
+	for m := range d.all() {
+		if !m.Self && !isKnown(m.ID.Addr()) {
+			forgotten = append(forgotten, m.ID.Addr())
+		}
+	}
+	for _, at := range forgotten {
+		d.remove(at)
+	}
+}
+
+func (p *publisher) forget(id ID) error {
+	err := p.checkGone(id, "forgotten")
+	if err == nil {
+		p.unlist([]ID{id})
+	}
+	return err
+}
+
+// checkGone returns an error unless a listed member is down or has left.
+func (p *publisher) checkGone(id ID, verb string) error {
+	switch m, ok := p.members.view().find(id.Addr()); {
+	case !ok || m.ID != id || m.Self:
+		return fmt.Errorf("selkie: %v is not another member of the cluster", id.Addr())
+	case m.State.Active():
+		return fmt.Errorf("selkie: %v is %v: only a member that is down or has left can be %s", id.Addr(), m.State, verb)
+	}
+	return nil
+}
+
+// unlist removes members that are down or have left from the view, although the core still has their records.
+func (p *publisher) unlist(ids []ID) {
+	if len(ids) == 0 {
+		return
+	}
+	before := p.members.view()
+	d := before.edit()
+	for _, id := range ids {
+		p.forgotten[id.Addr()] = id
+		d.remove(id.Addr())
+		p.loop.Log().Info("forgotten", "member", id.Addr())
+	}
+	events := d.complete(before, nil, time.Now())
+	p.members.publish(d.done(), events)
+}
+
+// disown marks the failures of the given members as learnt by gossip, not observed. They went down while this node
+// was away, so their silence does not mean that it is cut off, and their endpoints are not kept as stale ones.
+func (p *publisher) disown(ids []ID) {
+	if len(ids) == 0 {
+		return
+	}
+	before := p.members.view()
+	d := before.edit()
+	for _, id := range ids {
+		if m, _ := d.find(id.Addr()); m.ID == id && m.fellSilent() {
+			m.Cause = &Cause{State: Down, Gossiped: true}
+			d.set(m)
+		}
+	}
+	events := d.complete(before, nil, time.Now())
+	p.members.publish(d.done(), events)
+}
+
+// isHidden reports whether the record at an address is kept out of the view. The loop calls it.
+func (p *publisher) isHidden(at swim.Addr) bool {
+	_, forgotten := p.forgotten[at]
+	return forgotten || p.arrivals.Holds(at)
+}
+
+// pruneForgotten keeps only the identities that the core has records of, which bounds their number.
+func (p *publisher) pruneForgotten() {
+	maps.DeleteFunc(p.forgotten, func(at swim.Addr, id ID) bool {
+		m, _ := p.core.Member(at)
+		return m.ID != id
+	})
+}

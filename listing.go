@@ -1,0 +1,73 @@
+package selkie
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/catalog"
+)
+
+// A listing caches the endpoints of all services for one member list and one assessment of which members can serve.
+type listing struct {
+	index     *serviceIndex
+	judgement catalog.Judgement
+	sets      sync.Map // It maps the name of a service to a func() EndpointSet.
+}
+
+// renewListing returns previous if it is still current, and otherwise a new listing for index. previous may be nil.
+func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evidence, now time.Time) *listing {
+	judgement := index.census().Judge(evidence, now)
+	if previous != nil && previous.index.view == index.view && judgement.Equal(previous.judgement) {
+		return previous
+	}
+	return &listing{index: index, judgement: judgement}
+}
+
+// endpointsOf returns the endpoints of a service. They are chosen once, however many callers ask at the same time.
+func (l *listing) endpointsOf(name string) EndpointSet {
+	choice, ok := l.sets.Load(name)
+	if !ok {
+		offers := l.index.offersOf(name)
+		if offers == nil {
+			return EndpointSet{}
+		}
+		choice, _ = l.sets.LoadOrStore(name, sync.OnceValue(func() EndpointSet { return l.choose(name, offers) }))
+	}
+	return choice.(func() EndpointSet)()
+}
+
+func (l *listing) choose(name string, offers *offers) EndpointSet {
+	fence := l.index.fence(name, l.judgement)
+	healthy := withoutFenced(offers.healthy(), fence)
+	members := make([]catalog.Member, len(healthy))
+	for i, e := range healthy {
+		members[i] = e.member.facts()
+	}
+	endpoints := make([]Endpoint, 0, len(healthy))
+	troubled := make(map[netip.AddrPort]catalog.Status)
+	for i, status := range l.judgement.Choose(name, members) {
+		if status.IsEndpoint() {
+			e := healthy[i]
+			e.Stale = status == catalog.Stale
+			endpoints = append(endpoints, e)
+		}
+		if status.Trouble() != "" {
+			troubled[members[i].Addr] = status
+		}
+	}
+	for _, e := range endpoints {
+		if e.Stale {
+			fence = fence.WithStale(e.member.Addr(), e.token)
+		}
+	}
+	return newEndpointSet(withoutFenced(endpoints, fence), troubled, offers.members)
+}
+
+// troubleOf says why the set avoids a member's healthy instances, or uses them despite missed pings. Otherwise it returns "".
+func (s EndpointSet) troubleOf(member netip.AddrPort) string {
+	if s.shared == nil {
+		return ""
+	}
+	return s.shared.troubled[member].Trouble()
+}

@@ -1,0 +1,82 @@
+package selkie
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// An ID is the identity of a member: the address where it is reached, and a generation that
+// grows with each start at that address.
+type ID = swim.ID
+
+// A State is what we believe about a member.
+type State = swim.State
+
+// The states of a member.
+const (
+	Alive   = swim.Alive   // it answers
+	Suspect = swim.Suspect // it does not answer, and may still refute the suspicion
+	Down    = swim.Down    // it was declared dead
+	Left    = swim.Left    // it announced that it leaves
+)
+
+// A Member is what we know of one member at one moment. It is a value that never changes.
+type Member struct {
+	ID ID
+	// Incarnation counts the suspicions that the member has refuted.
+	Incarnation uint64
+	State       State
+	// Self reports whether the member is this node.
+	Self bool
+	// Since is when we learnt that this identity is in this state.
+	Since time.Time
+	// Cause is why the member is suspect or down, or that it left. It is nil if this node did not
+	// see that happen.
+	Cause *Cause
+
+	metadata metadata.Encoded // empty if there is none
+}
+
+// Addr returns where the member is reached. At most one member has an address.
+func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
+
+// Described reports whether the member has announced a name, tags or keys, and they are known.
+//
+// Deprecated: A member is listed together with its name and tags, see [Member.Name].
+func (m Member) Described() bool { return m.metadata != "" }
+
+// Gone reports whether the process of the member is proven gone: its machine has refused a connection of this node. That is known
+// within milliseconds of a crash, while the member is still a suspect for [swim.Config.RestartGrace]. If the suspicion came
+// first, there is a second [EventSuspect]. A member behind a proxy whose port was closed for a moment refutes the suspicion.
+func (m Member) Gone() bool {
+	return (m.State == Suspect || m.State == Down) && m.Cause != nil && m.Cause.Proof == swim.ProofRefused
+}
+
+// String returns the address and the state.
+func (m Member) String() string { return fmt.Sprintf("%v %v", m.Addr(), m.State) }
+
+// same reports whether two records are equal, apart from Since.
+func (m Member) same(o Member) bool {
+	m.Since = o.Since
+	return m == o
+}
+
+// isPeer reports whether m is an active member other than this node.
+func isPeer(m Member) bool { return m.State.Active() && !m.Self }
+
+// Name returns the name from the [Config] of the member. It is empty if there is none.
+//
+// A member is listed when its name and tags are known. If that takes more than a second, it is listed
+// without them, and an [EventUpdated] follows.
+func (m Member) Name() string { return m.metadata.Name() }
+
+// Tag returns the value of one tag of the member. The time it takes grows with the number of tags.
+func (m Member) Tag(key string) (value string, ok bool) { return m.metadata.Tag(key) }
+
+// Tags returns the tags of the member, sorted by key.
+func (m Member) Tags() iter.Seq2[string, string] { return m.metadata.Tags() }
