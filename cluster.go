@@ -12,7 +12,7 @@ import (
 // This file holds the methods for checking a node's readiness and for leaving the cluster.
 
 // SetSeeds replaces [Config.Seeds] and [Config.Sources]. Members stay members. It returns an
-// error, and changes nothing, if a seed is no address, or if a source lacks its name or
+// error, and changes nothing, if a seed is not an address, or if a source lacks its name or
 // function.
 func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 	return n.discovery.SetSeeds(seeds, sourcesFor(sources))

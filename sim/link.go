@@ -25,7 +25,7 @@ type Link struct {
 	Loss float64 `json:",omitempty"`
 	// Burst loses packets in bursts. Each path has its own bursts.
 	Burst Burst `json:",omitzero"`
-	// MaxSize loses larger packets, as a path with a small MTU does. Zero is no limit.
+	// MaxSize loses larger packets, as a path with a small MTU does. Zero means no limit.
 	MaxSize int `json:",omitempty"`
 	// Queue limits the packets per second.
 	Queue Queue `json:",omitzero"`
@@ -51,7 +51,7 @@ type Burst struct {
 	Loss       float64 // probability while the path is bad
 }
 
-// A Queue limits the packets on a path. The zero value is no limit.
+// A Queue limits the packets on a path. The zero value means no limit.
 type Queue struct {
 	Rate   int  // packets per second
 	Length int  // packets that can wait; others are lost

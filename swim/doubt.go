@@ -38,7 +38,7 @@ func (c *Core[ID, Addr]) Doubted() iter.Seq[Member[ID]] {
 // member was doubted. If it was active, the owner gets a [NotifyDown] with the state Left if hasLeft is set, and
 // otherwise Down.
 //
-// This is no verdict, and no other member hears of it. The address is contacted like that of any lost member, and the
+// This is not a verdict, and no other member hears of it. The address is contacted like that of any lost member, and the
 // member is back as soon as it answers or another one lists it.
 func (c *Core[ID, Addr]) Dismiss(id ID, hasLeft bool, rt Runtime[ID]) (wasDoubted bool) {
 	c.begin(rt)

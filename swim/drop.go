@@ -9,7 +9,7 @@ type Drop uint8
 
 // The reasons. [Core.HandleData] says how much of the packet was used nevertheless.
 const (
-	DropMalformed    Drop = iota // the bytes are no packet
+	DropMalformed    Drop = iota // the bytes are not a packet
 	DropTooBig                   // larger than Config.MaxReceive
 	DropEcho                     // from our own address, or an Announce to it
 	DropMisaddressed             // for somebody else, or for an earlier life of ours

@@ -51,7 +51,7 @@ func (a *addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 			return raft.ServerAddress(addr), nil
 		}
 	}
-	return "", errors.New("it is no member")
+	return "", errors.New("it is not a member")
 }
 
 // isDead reports whether a server has not answered Raft for the grace period, and is no active member either. The

@@ -11,7 +11,7 @@ var problems = map[string]Kind{
 	"streams":     {AreaMembers, Failure, "TCP fails between this agent and the others", ""},
 	"address":     {AreaMembers, Failure, "This agent has lost its address", ""},
 	"latency":     {AreaMembers, Warning, "The network is slower than the profile expects", ""},
-	"connections": {AreaMembers, Warning, "This agent cannot accept more connections", "stop callers that are no members; a member that talks to so many others within a minute needs the default transport, or a higher tcp.Config.MaxConns"},
+	"connections": {AreaMembers, Warning, "This agent cannot accept more connections", "stop callers that are not members; a member that talks to so many others within a minute needs the default transport, or a higher tcp.Config.MaxConns"},
 
 	"leader-majority":  {AreaLeases, Outage, "No lease is granted: the voters have no majority", "start the missing voters, and test the network with 'selkie reachability'; only if a majority has lost its directories for good, see 'selkie help leader found' for --force"},
 	"leader-conflict":  {AreaLeases, Outage, "No lease is granted: two groups of voters have met", "stop the agents of one group, and remove the directory leader from their --data-dir"},

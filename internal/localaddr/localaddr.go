@@ -99,7 +99,7 @@ func (m Machine) named(ctx context.Context, s, name string, bound netip.Addr) ([
 		return nil, &Unknown{name, all, err}
 	}
 	if err != nil {
-		return nil, absent("%q is no interface, and cannot be looked up: %w: this machine has %s", name, err, list(addressesOf(all)))
+		return nil, absent("%q is not an interface, and cannot be looked up: %w: this machine has %s", name, err, list(addressesOf(all)))
 	}
 	return OfFamily(ips, bound), nil
 }

@@ -37,7 +37,7 @@ const (
 	slowHandshake, slowMemory = time.Second, 3
 )
 
-var errNoWelcome = errors.New("tcp: the other side is no member")
+var errNoWelcome = errors.New("tcp: the other side is not a member")
 
 func (t *Transport) dial(ctx context.Context, to netip.AddrPort) (*conn, error) {
 	if t.ctx.Err() != nil {

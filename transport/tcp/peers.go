@@ -226,7 +226,7 @@ func (s *peers) status() (conns int, crowded string) {
 	defer s.mu.Unlock()
 	if !s.crowded.IsZero() && time.Since(s.crowded) < crowdedMemory {
 		crowded = fmt.Sprintf("the limit of %d connections was reached, so they are closed and opened again, which is slow: "+
-			"raise tcp.Config.MaxConns, or look for callers that are no members", s.most)
+			"raise tcp.Config.MaxConns, or look for callers that are not members", s.most)
 	}
 	return len(s.inUse), crowded
 }

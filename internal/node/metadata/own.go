@@ -53,7 +53,7 @@ func (s *Store) setTags(name string, keys []sealed.KeyID, tags ownTags) error {
 	weight, hasWeight := tags.program[weightTag]
 	last, hadWeight := s.tags.program[weightTag]
 	if _, ok := parseWeight(weight); hasWeight && !ok && (!hadWeight || weight != last) {
-		s.loop.Log().Warn("the tag weight is no whole number of 0 or more, so it counts as 1", "weight", weight)
+		s.loop.Log().Warn("the tag weight is not a whole number of 0 or more, so it counts as 1", "weight", weight)
 	}
 	s.tags = tags
 	return nil

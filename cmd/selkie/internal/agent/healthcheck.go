@@ -58,7 +58,7 @@ func parseHealthCheck(text string) (healthCheck, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || strings.ContainsFunc(text, input.IsBlank) {
-		return healthCheck{}, errors.New("the target is no valid URL")
+		return healthCheck{}, errors.New("the target is not a valid URL")
 	}
 	at, err := input.ParseAddress(u.Host, 80)
 	switch {

@@ -74,7 +74,7 @@ func TestWrongServiceOrCheckIsRefusedWithItsSetting(t *testing.T) {
 		web + "--check web=exec=a --check web=":    "--check has web twice",
 		web + "--check web=exec=":                  "--check of web: exec= needs a command",
 		web + "--check web=ftp://u:secret@h":       "--check of web: the target must begin with",
-		web + "--check web=http://u:secret@h:x":    "--check of web: the target is no valid URL",
+		web + "--check web=http://u:secret@h:x":    "--check of web: the target is not a valid URL",
 		web + "--check web=http://h:99999":         "--check of web: the target needs a host",
 		web + "--check web=http://:80":             "--check of web: the target needs a host",
 		web + "--check web=http":                   "--check of web: the target",

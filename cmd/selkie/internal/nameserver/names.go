@@ -19,7 +19,7 @@ var domainForm = regexp.MustCompile(`^([a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9]
 // CheckDomain returns an error unless a server can answer for a domain. Case and a final dot do not matter.
 func CheckDomain(domain string) error {
 	if bare := strings.TrimSuffix(domain, "."); len(bare) > maxDomain || !domainForm.MatchString(bare+".") {
-		return fmt.Errorf("%q is no domain such as selkie.internal: use letters, digits, inner hyphens and dots, at most %d", domain, maxDomain)
+		return fmt.Errorf("%q is not a domain such as selkie.internal: use letters, digits, inner hyphens and dots, at most %d", domain, maxDomain)
 	}
 	return nil
 }
