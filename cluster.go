@@ -18,33 +18,37 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 	return n.discovery.SetSeeds(seeds, sourcesFor(sources))
 }
 
-// Ready returns nil if the node can do its work, and otherwise an error with the reason. It does not wait:
-// see [Node.WaitReady].
+// Ready returns nil if the node can do its work, and otherwise an error with the reason. It does
+// not wait: see [Node.WaitReady].
 //
-// A node that joins a cluster is ready when it lists the members of the cluster with their names and tags, has
-// copied the maps, and has received something at its advertised address. It stops waiting for the list,
-// and for names and tags, if ten seconds pass without progress. If the member that has the maps goes down
-// during the copy, the node waits until that member returns or is forgotten.
+// A node that joins a cluster is ready when it lists the members of the cluster with their names
+// and tags, has copied the maps, and has received something at its advertised address. It stops
+// waiting for the list, and for names and tags, if ten seconds pass without progress. If the member
+// that has the maps goes down during the copy, the node waits until that member returns or is
+// forgotten.
 //
-// A node that finds no member with maps starts a new cluster, alone or together with other new nodes. By default it
-// does so when each address of each seed has refused a stream, was not found, or was silent for ten seconds. Other
-// errors of a lookup count as silence. [Config.StrictBootstrap] demands proof instead. If a seed accepts streams but
-// does not let the node join, the two differ in encryption key, cluster name or version, and the node is not ready.
+// A node that finds no member with maps starts a new cluster, alone or together with other new
+// nodes. By default it does so when each address of each seed has refused a stream, was not found,
+// or was silent for ten seconds. Other errors of a lookup count as silence.
+// [Config.StrictBootstrap] demands proof instead. If a seed accepts streams but does not let the
+// node join, the two differ in encryption key, cluster name or version, and the node is not ready.
 // Neither is a node on loopback whose seed is on another machine.
 //
-// Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a certificate that it would
-// refuse itself, or shares the port of a server that is not running. A node that was alone and calls [Node.Join] is not ready
-// from the seed's answer until it has the members and the maps. After a suspension of more than a minute, a node is not ready
-// until it has asked the cluster which of its members still exist, or for five seconds if nobody answers.
+// Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable],
+// has a certificate that it would refuse itself, or shares the port of a server that is not
+// running. A node that was alone and calls [Node.Join] is not ready from the seed's answer until it
+// has the members and the maps. After a suspension of more than a minute, a node is not ready until
+// it has asked the cluster which of its members still exist, or for five seconds if nobody answers.
 func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 
-// KnowsCluster returns nil if the node may conclude that a member, a service or a key which it lacks does not exist.
-// Otherwise it returns an error with the reason. It does not wait.
+// KnowsCluster returns nil if the node may conclude that a member, a service or a key which it
+// lacks does not exist. Otherwise it returns an error with the reason. It does not wait.
 //
-// A node knows its cluster once it has joined it, or has proof that it is the first member. That is so if it has neither
-// other seeds nor saved members, or if it is one of its seeds and all others refuse it. Without [Config.StrictBootstrap],
-// it then waits ten seconds for a call from any other member. A node that has merely given up on its seeds is
-// [Node.Ready], but does not know its cluster. A node that is cut off later still knows it, and one that has left does not.
+// A node knows its cluster once it has joined it, or has proof that it is the first member. That is
+// so if it has neither other seeds nor saved members, or if it is one of its seeds and all others
+// refuse it. Without [Config.StrictBootstrap], it then waits ten seconds for a call from any other
+// member. A node that has merely given up on its seeds is [Node.Ready], but does not know its
+// cluster. A node that is cut off later still knows it, and one that has left does not.
 func (n *Node) KnowsCluster() error {
 	report := n.insight()
 	if report.Knowledge == insight.Partial {
@@ -53,12 +57,12 @@ func (n *Node) KnowsCluster() error {
 	return report.Why
 }
 
-// WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already, even if the
-// context has ended. Call it before you serve requests that depend on the members, the owners of keys, or
-// the maps.
+// WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already, even
+// if the context has ended. Call it before you serve requests that depend on the members, the
+// owners of keys, or the maps.
 //
-// If the context ends first, the error wraps its cause and says why the node is not ready. If the node is
-// closed, the error is [ErrClosed].
+// If the context ends first, the error wraps its cause and says why the node is not ready. If the
+// node is closed, the error is [ErrClosed].
 func (n *Node) WaitReady(ctx context.Context) error {
 	err := n.loop.Await(ctx, n.readiness.IsReady)
 	if err == nil {
@@ -73,12 +77,12 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// isClosed reports whether Close was called. Checking an error is not enough, because the cause of a context may wrap
-// the ErrClosed of another node.
+// isClosed reports whether Close was called. Checking an error is not enough, because the cause of
+// a context may wrap the ErrClosed of another node.
 func (n *Node) isClosed() bool { return n.loop.Context().Err() != nil }
 
-// whyNotReady says why the node is not ready after a wait. A closed node no longer knows, so it returns the reason from
-// before the wait.
+// whyNotReady says why the node is not ready after a wait. A closed node no longer knows, so it
+// returns the reason from before the wait.
 func (n *Node) whyNotReady(before error) error {
 	if err := n.Ready(); !errors.Is(err, ErrClosed) {
 		return err

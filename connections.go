@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// connections is what the node knows of a transport that carries datagrams over connections. Any goroutine may call
-// it.
+// connections is what the node knows of a transport that carries datagrams over connections. Any
+// goroutine may call it.
 type connections struct {
 	transport tcplink.Transport // nil for other transports
 }
@@ -51,21 +51,25 @@ func (c connections) inform(core loop.Core) {
 	}
 }
 
-// maxFullMesh is the size of the largest cluster in which every member connects to all others, as in package swim.
+// maxFullMesh is the size of the largest cluster in which every member connects to all others, as
+// in package swim.
 const maxFullMesh = 40
 
-// areScarce reports whether the cluster is too large for a full mesh of connections. others counts the other active members.
+// areScarce reports whether the cluster is too large for a full mesh of connections. others counts
+// the other active members.
 func (c connections) areScarce(others int) bool { return c.transport != nil && others >= maxFullMesh }
 
-// noteLoad marks a member of a large cluster as overloaded while handshakes are slow. Its reachability tests and
-// long-lived streams would time out, and each repetition would be one more handshake.
+// noteLoad marks a member of a large cluster as overloaded while handshakes are slow. Its
+// reachability tests and long-lived streams would time out, and each repetition would be one more
+// handshake.
 func (c connections) noteLoad(core loop.Core, budget *pace.Budget) {
 	if c.areScarce(core.NumActive()) && c.transport.AreHandshakesSlow() {
 		budget.NoteLateness(core.Config().RoundTrip)
 	}
 }
 
-// attach gives the transport access to the member list, and callbacks for broken connections and incompatible peers.
+// attach gives the transport access to the member list, and callbacks for broken connections and
+// incompatible peers.
 func (c connections) attach(view func() *view, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
 	if c.transport == nil {
 		return
@@ -92,20 +96,23 @@ func (c connections) diagnose(now time.Time, p *problem.List) {
 	}
 }
 
-// A RevocationList describes the certificate revocation lists (CRLs) of one issuer that a node applies.
+// A RevocationList describes the certificate revocation lists (CRLs) of one issuer that a node
+// applies.
 type RevocationList struct {
 	Issuer     string    // the distinguished name, cut to 128 characters
 	Issued     time.Time // the date of the latest list
 	NextUpdate time.Time // when that list is due for an update; zero if it does not say
 	Revoked    int       // the number of revoked certificates
-	// Digest is a hash of the revoked serial numbers. It is equal on members that have the same revocations.
+	// Digest is a hash of the revoked serial numbers. It is equal on members that have the same
+	// revocations.
 	Digest string
-	// IsKept means that a CRL was removed from the CA file. Its revocations still apply, but only until the program exits.
+	// IsKept means that a CRL was removed from the CA file. Its revocations still apply, but only
+	// until the program exits.
 	IsKept bool
 }
 
-// RevocationLists returns the lists in force, sorted by issuer. There are none unless the transport takes its
-// certificates from the function Files of package tcp. It does not wait.
+// RevocationLists returns the lists in force, sorted by issuer. There are none unless the transport
+// takes its certificates from the function Files of package tcp. It does not wait.
 func (n *Node) RevocationLists() []RevocationList {
 	var lists []RevocationList
 	for _, list := range n.connections.trust().Lists {

@@ -64,7 +64,8 @@ func (p *publisher) checkGone(id ID, verb string) error {
 	return nil
 }
 
-// unlist removes members that are down or have left from the view, although the core still has their records.
+// unlist removes members that are down or have left from the view, although the core still has
+// their records.
 func (p *publisher) unlist(ids []ID) {
 	if len(ids) == 0 {
 		return
@@ -80,8 +81,9 @@ func (p *publisher) unlist(ids []ID) {
 	p.members.publish(d.done(), events)
 }
 
-// disown marks the failures of the given members as learnt by gossip, not observed. They went down while this node
-// was away, so their silence does not mean that it is cut off, and their endpoints are not kept as stale ones.
+// disown marks the failures of the given members as learnt by gossip, not observed. They went down
+// while this node was away, so their silence does not mean that it is cut off, and their endpoints
+// are not kept as stale ones.
 func (p *publisher) disown(ids []ID) {
 	if len(ids) == 0 {
 		return

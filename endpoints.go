@@ -16,26 +16,30 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// Resolve returns the endpoints to which calls of a service should go. It follows the same rules as the agent's DNS:
+// Resolve returns the endpoints to which calls of a service should go. It follows the same rules as
+// the agent's DNS:
 //
 //   - A failing service, a drained member, and a process that is proven gone are left out.
 //   - So is an offer of a leased service by a standby or an earlier holder; see [Service.Token].
-//   - So is a member that does not answer this node's pings, as long as another endpoint of the service does.
+//   - So is a member that does not answer this node's pings, as long as another endpoint of the
+//     service does.
 //   - So is a suspect that two members accuse, as long as half of the endpoints remain.
 //   - A server whose agent restarts stays for 30 seconds, as a stale endpoint.
-//   - If half of the members and all endpoints of the service are silent, this node may be cut off. The last known
-//     endpoints then stay, and become stale once their members are down.
+//   - If half of the members and all endpoints of the service are silent, this node may be cut off.
+//     The last known endpoints then stay, and become stale once their members are down.
 //
-// The name LABEL.NAME selects the instances that have a label, or whose member has it as its tag zone. The rules then
-// apply to those alone.
+// The name LABEL.NAME selects the instances that have a label, or whose member has it as its tag
+// zone. The rules then apply to those alone.
 //
-// Resolve reads from memory, so call it for each request. It waits only while the node joins, and returns at once
-// otherwise, even if the context has ended. A service that has endpoints need not wait for a long copy of the maps, so
-// call [Node.WaitReady] before you read those. A node that has left answers with what it last knew.
+// Resolve reads from memory, so call it for each request. It waits only while the node joins, and
+// returns at once otherwise, even if the context has ended. A service that has endpoints need not
+// wait for a long copy of the maps, so call [Node.WaitReady] before you read those. A node that has
+// left answers with what it last knew.
 //
-// An empty set means that the service has no endpoint. If the node cannot know that, because the context ends before it has
-// joined or because it does not know its cluster (see [Node.KnowsCluster]), Resolve returns an error that says why. The
-// other errors are a bad name and [ErrClosed].
+// An empty set means that the service has no endpoint. If the node cannot know that, because the
+// context ends before it has joined or because it does not know its cluster (see
+// [Node.KnowsCluster]), Resolve returns an error that says why. The other errors are a bad name and
+// [ErrClosed].
 func (n *Node) Resolve(ctx context.Context, name string) (EndpointSet, error) {
 	if err := servicetag.CheckSelector(name); err != nil {
 		return EndpointSet{}, fmt.Errorf("selkie: %w", err)
@@ -47,12 +51,13 @@ func (n *Node) Resolve(ctx context.Context, name string) (EndpointSet, error) {
 	return r.resolve(name)
 }
 
-// WatchEndpoints returns the results of [Node.Resolve]: the first as soon as there is one without an error, and another
-// whenever an endpoint comes, goes, becomes stale or fresh, gets other labels, or its member gets a new [ID], name,
-// weight or zone.
+// WatchEndpoints returns the results of [Node.Resolve]: the first as soon as there is one without
+// an error, and another whenever an endpoint comes, goes, becomes stale or fresh, gets other
+// labels, or its member gets a new [ID], name, weight or zone.
 //
-// WatchEndpoints never delays the node. A slow loop skips to the latest set. The sequence ends with ctx, and when the
-// node is closed. If name is not valid for Resolve, WatchEndpoints logs an error and ends at once.
+// WatchEndpoints never delays the node. A slow loop skips to the latest set. The sequence ends with
+// ctx, and when the node is closed. If name is not valid for Resolve, WatchEndpoints logs an error
+// and ends at once.
 func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[EndpointSet] {
 	return func(yield func(EndpointSet) bool) {
 		if err := servicetag.CheckSelector(name); err != nil {
@@ -93,8 +98,9 @@ func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[Endpoin
 // reviewInterval is how often a watcher looks for changes that only the passing of time causes.
 const reviewInterval = time.Second
 
-// An EndpointSet has the endpoints of a service at one moment, from [Node.Resolve] or [Node.WatchEndpoints]. It never
-// changes, is cheap to copy, and may be used by any goroutine. The zero value is empty.
+// An EndpointSet has the endpoints of a service at one moment, from [Node.Resolve] or
+// [Node.WatchEndpoints]. It never changes, is cheap to copy, and may be used by any goroutine. The
+// zero value is empty.
 type EndpointSet struct {
 	shared *endpointList // The list is nil in an empty set.
 }
@@ -106,7 +112,8 @@ type endpointList struct {
 	owners    func() *endpointOwners
 }
 
-// newEndpointSet takes endpoints that are sorted by address. offering returns the active members that offer the service.
+// newEndpointSet takes endpoints that are sorted by address. offering returns the active members
+// that offer the service.
 func newEndpointSet(endpoints []Endpoint, troubled map[netip.AddrPort]catalog.Status, offering func() []*Member) EndpointSet {
 	if len(endpoints) == 0 {
 		return EndpointSet{}
@@ -140,8 +147,8 @@ func (s EndpointSet) Len() int { return len(s.list()) }
 // All returns the endpoints sorted by address, in a new slice.
 func (s EndpointSet) All() []Endpoint { return slices.Clone(s.list()) }
 
-// Pick returns up to count different endpoints at random: the one to call, and those to try if it cannot be reached.
-// No member appears twice until every member has appeared once.
+// Pick returns up to count different endpoints at random: the one to call, and those to try if it
+// cannot be reached. No member appears twice until every member has appeared once.
 func (s EndpointSet) Pick(count int) []Endpoint {
 	all := s.list()
 	count = min(count, len(all))
@@ -163,8 +170,8 @@ func (s EndpointSet) Pick(count int) []Endpoint {
 	return append(picked, spare[:count-len(picked)]...)
 }
 
-// shuffled yields the endpoints in random order. It shuffles lazily and stores only the swapped positions, so taking
-// the first few is cheap.
+// shuffled yields the endpoints in random order. It shuffles lazily and stores only the swapped
+// positions, so taking the first few is cheap.
 func shuffled(all []Endpoint) iter.Seq[Endpoint] {
 	return func(yield func(Endpoint) bool) {
 		swapped := make(map[int]int)
@@ -184,11 +191,13 @@ func shuffled(all []Endpoint) iter.Seq[Endpoint] {
 	}
 }
 
-// ForKey returns up to count endpoints for a key: the one to call, and those to try if it cannot be reached. The first
-// belongs to the key's owner in [Node.OwnersOf], or to the next member in that order if the owner cannot serve. A stale
-// endpoint keeps its keys, and a member with the tag weight=0 gets none.
+// ForKey returns up to count endpoints for a key: the one to call, and those to try if it cannot be
+// reached. The first belongs to the key's owner in [Node.OwnersOf], or to the next member in that
+// order if the owner cannot serve. A stale endpoint keeps its keys, and a member with the tag
+// weight=0 gets none.
 //
-// A member's keys are split among its instances. No member appears twice until every member has appeared once.
+// A member's keys are split among its instances. No member appears twice until every member has
+// appeared once.
 func (s EndpointSet) ForKey(key string, count int) []Endpoint {
 	if s.shared == nil || count < 1 {
 		return nil
@@ -215,8 +224,9 @@ func (s EndpointSet) ForKey(key string, count int) []Endpoint {
 	return chosen
 }
 
-// rankInstances sorts one member's endpoints by their rendezvous hash score for key, best first. An endpoint at the
-// member's own IP is hashed by its port alone, so the ranking stays the same if the member's IP changes.
+// rankInstances sorts one member's endpoints by their rendezvous hash score for key, best first. An
+// endpoint at the member's own IP is hashed by its port alone, so the ranking stays the same if the
+// member's IP changes.
 func rankInstances(instances []Endpoint, key string) []Endpoint {
 	if len(instances) == 1 {
 		return instances
@@ -270,7 +280,8 @@ type claim struct {
 	weight    int
 }
 
-// newEndpointOwners gives each member the same hash inputs as in [Node.OwnersOf], so that callers and servers agree.
+// newEndpointOwners gives each member the same hash inputs as in [Node.OwnersOf], so that callers
+// and servers agree.
 func newEndpointOwners(endpoints []Endpoint, offering []*Member) *endpointOwners {
 	o, places := &endpointOwners{claims: make([]claim, 0, len(endpoints))}, make(map[*Member]int, len(endpoints))
 	for i, e := range endpoints {

@@ -14,7 +14,8 @@ var (
 	ErrClosed error
 	// ErrNoSeed means that no seed has answered. It is wrapped with a likely reason for each.
 	ErrNoSeed error
-	// ErrDataDirInUse means that another node uses [Config.DataDir], in this process or another one.
+	// ErrDataDirInUse means that another node uses [Config.DataDir], in this process or another
+	// one.
 	ErrDataDirInUse error
 	// ErrNotMember means that an identity is not that of an active member.
 	ErrNotMember error

@@ -25,7 +25,8 @@ func logEvent(log *slog.Logger, e Event) {
 	}
 }
 
-// logAttrs returns the attributes of a line about a member, followed by more. It shortens a long name.
+// logAttrs returns the attributes of a line about a member, followed by more. It shortens a long
+// name.
 func logAttrs(m Member, more ...any) []any {
 	attrs := []any{"member", m.Addr()}
 	if name := m.Name(); name != "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These examples share the next three functions. The documentation shows such a function as a part of an example only
-// if both are in the same file.
+// These examples share the next three functions. The documentation shows such a function as a part
+// of an example only if both are in the same file.
 
 // start starts a member on an in-memory network, as the tests of your program can.
 // It probes so rarely that a slow machine causes no suspicion.
@@ -217,7 +217,8 @@ func ExampleNode_Send() {
 	// 100000 bytes from 10.0.0.1:7946
 }
 
-// All that others send comes out of one loop. A request is answered there, or later by any goroutine.
+// All that others send comes out of one loop. A request is answered there, or later by any
+// goroutine.
 func ExampleNode_Receive() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -243,7 +244,8 @@ func ExampleNode_Receive() {
 	// HELLO <nil>
 }
 
-// The second member has its topic from the start, and refuses a request with a reason that the caller can read.
+// The second member has its topic from the start, and refuses a request with a reason that the
+// caller can read.
 func ExampleRefusedError() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -486,7 +488,8 @@ func ExampleNode_Stats() {
 	// true 0 0 0
 }
 
-// The seeds list both members. The first one may start the cluster because nothing runs at the other address.
+// The seeds list both members. The first one may start the cluster because nothing runs at the
+// other address.
 func ExampleNode_WaitReady() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

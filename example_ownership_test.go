@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// Each key has an order of owners, such as a primary and a replica. All members find the same order.
+// Each key has an order of owners, such as a primary and a replica. All members find the same
+// order.
 func ExampleNode_Owners() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// A server offers a service from its start, and a caller finds it. Resolve waits until the caller has joined.
+// A server offers a service from its start, and a caller finds it. Resolve waits until the caller
+// has joined.
 func ExampleNode_Resolve() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -37,7 +37,8 @@ func (m Member) facts() catalog.Member {
 	}
 }
 
-// fellSilent reports whether this node has seen a member go down, without proof that its process is gone.
+// fellSilent reports whether this node has seen a member go down, without proof that its process is
+// gone.
 func (m Member) fellSilent() bool {
 	if m.State != Down || m.Cause == nil || m.Gone() {
 		return false

@@ -13,9 +13,9 @@ import (
 
 // This file collects the fencing tokens of the services that follow a lease, for rule E7.
 
-// serviceTokens has the highest fencing token that the node has seen for each service. It outlasts the offer with that
-// token, so that the offer of an earlier holder, which may be frozen or down, never becomes an endpoint again. Views share
-// the map, so it is replaced and never changed.
+// serviceTokens has the highest fencing token that the node has seen for each service. It outlasts
+// the offer with that token, so that the offer of an earlier holder, which may be frozen or down,
+// never becomes an endpoint again. Views share the map, so it is replaced and never changed.
 type serviceTokens map[string]uint64
 
 // tokens ranges over the services of a member that have a token.
@@ -55,7 +55,8 @@ func (t serviceTokens) with(m Member) serviceTokens {
 	return next
 }
 
-// among keeps only the services that one of members still offers with a token. The rest have no old offer left to fence.
+// among keeps only the services that one of members still offers with a token. The rest have no old
+// offer left to fence.
 func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
 	if len(t) == 0 {
 		return nil

@@ -19,7 +19,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file answers what the API's server and other members ask about a node, without adding to its public methods.
+// This file answers what the API's server and other members ask about a node, without adding to its
+// public methods.
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
@@ -114,8 +115,8 @@ func (n *Node) report() insight.Report {
 // maxInspections is how many requests of package inspect are answered at the same time.
 const maxInspections = 16
 
-// inspect answers a request of package inspect in the background. It returns false if too many are running.
-// The loop calls it.
+// inspect answers a request of package inspect in the background. It returns false if too many are
+// running. The loop calls it.
 func (n *Node) inspect(m delivery.Message) bool {
 	select {
 	case n.inspections <- struct{}{}:
@@ -147,8 +148,8 @@ func (n *Node) inspect(m delivery.Message) bool {
 	return true
 }
 
-// access reports which encryption keys and certificates the node accepts and, if chain is not empty, whether it would
-// accept that certificate chain. It must not be called from the event loop.
+// access reports which encryption keys and certificates the node accepts and, if chain is not
+// empty, whether it would accept that certificate chain. It must not be called from the event loop.
 func (n *Node) access(chain []byte) (a inspect.Access, err error) {
 	err = n.loop.Do(func() { a.Keys, a.Retired = n.credentials.KeyNames(), n.credentials.Retired() })
 	for _, state := range []State{Down, Left} {

@@ -13,16 +13,18 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Leave hands pending writes, broadcasts and answers over to other members, and then announces the node's departure.
-// The others get [EventLeft], not [EventDown]. Once Leave is called, writes, broadcasts and new incoming messages are
-// refused. After it returns, the node stays out of the cluster until it is closed or joins again.
+// Leave hands pending writes, broadcasts and answers over to other members, and then announces the
+// node's departure. The others get [EventLeft], not [EventDown]. Once Leave is called, writes,
+// broadcasts and new incoming messages are refused. After it returns, the node stays out of the
+// cluster until it is closed or joins again.
 //
-// If Leave returns nil, every active member has our broadcasts, and at least one remaining member, if any, has the
-// maps. If that is not confirmed in time, the node leaves all the same, and the error wraps [ErrUnconfirmed]. Each of
-// the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends first, the announcement goes on, and
-// that is an error if Leave had less than one LeaveTimeout in all. So the node leaves even if the context has ended
-// before the call. Values of a map in [Config.Merge] are confirmed only by a member that also has that map's merge
-// function. Leaving again does nothing, and reports the same handover.
+// If Leave returns nil, every active member has our broadcasts, and at least one remaining member,
+// if any, has the maps. If that is not confirmed in time, the node leaves all the same, and the
+// error wraps [ErrUnconfirmed]. Each of the two steps takes at most [swim.Config.LeaveTimeout]. If
+// the context ends first, the announcement goes on, and that is an error if Leave had less than one
+// LeaveTimeout in all. So the node leaves even if the context has ended before the call. Values of
+// a map in [Config.Merge] are confirmed only by a member that also has that map's merge function.
+// Leaving again does nothing, and reports the same handover.
 func (n *Node) Leave(ctx context.Context) error {
 	var d *identity.Departure
 	var isFirst bool
@@ -51,8 +53,9 @@ func (n *Node) Leave(ctx context.Context) error {
 	return err
 }
 
-// announceLeave returns when other members have heard that we leave, unless we have come back meanwhile. If the
-// context ends after the time limit, it returns nil, because the leave has had its full time.
+// announceLeave returns when other members have heard that we leave, unless we have come back
+// meanwhile. If the context ends after the time limit, it returns nil, because the leave has had
+// its full time.
 func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit time.Time) error {
 	done := make(chan struct{})
 	err := n.loop.DoErr(func() error {
@@ -88,14 +91,15 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 	}
 }
 
-// Sync waits until all writes that this node has made to its maps are on its disk, if it has a [Config.DataDir], and
-// at another member, if there is an active one. If Sync returns nil, the writes survive a crash of this node or, with
-// a DataDir, a crash of all members. A node that is not [Node.Ready] does not count as alone. Values of a map in
-// [Config.Merge] need a member that also has that map's merge function.
+// Sync waits until all writes that this node has made to its maps are on its disk, if it has a
+// [Config.DataDir], and at another member, if there is an active one. If Sync returns nil, the
+// writes survive a crash of this node or, with a DataDir, a crash of all members. A node that is
+// not [Node.Ready] does not count as alone. Values of a map in [Config.Merge] need a member that
+// also has that map's merge function.
 //
-// If the disk fails, the error has the reason. If the context ends before a member has confirmed the
-// writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before the call
-// always gives that error.
+// If the disk fails, the error has the reason. If the context ends before a member has confirmed
+// the writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before
+// the call always gives that error.
 func (n *Node) Sync(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, context.Cause(ctx))
@@ -127,8 +131,8 @@ func (n *Node) Sync(ctx context.Context) error {
 	}
 }
 
-// handOver waits until other members have our pending writes, broadcasts and answers, but no longer than most. It
-// reserves a quarter of the context's remaining time for announcing the departure.
+// handOver waits until other members have our pending writes, broadcasts and answers, but no longer
+// than most. It reserves a quarter of the context's remaining time for announcing the departure.
 func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	if n.wire.Foreign() {
 		return nil

@@ -8,14 +8,16 @@ import (
 	"github.com/selkie-go/selkie/internal/catalog"
 )
 
-// A listing caches the endpoints of all services for one member list and one assessment of which members can serve.
+// A listing caches the endpoints of all services for one member list and one assessment of which
+// members can serve.
 type listing struct {
 	index     *serviceIndex
 	judgement catalog.Judgement
 	sets      sync.Map // It maps the name of a service to a func() EndpointSet.
 }
 
-// renewListing returns previous if it is still current, and otherwise a new listing for index. previous may be nil.
+// renewListing returns previous if it is still current, and otherwise a new listing for index.
+// previous may be nil.
 func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evidence, now time.Time) *listing {
 	judgement := index.census().Judge(evidence, now)
 	if previous != nil && previous.index.view == index.view && judgement.Equal(previous.judgement) {
@@ -24,7 +26,8 @@ func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evid
 	return &listing{index: index, judgement: judgement}
 }
 
-// endpointsOf returns the endpoints of a service. They are chosen once, however many callers ask at the same time.
+// endpointsOf returns the endpoints of a service. They are chosen once, however many callers ask at
+// the same time.
 func (l *listing) endpointsOf(name string) EndpointSet {
 	choice, ok := l.sets.Load(name)
 	if !ok {
@@ -64,7 +67,8 @@ func (l *listing) choose(name string, offers *offers) EndpointSet {
 	return newEndpointSet(withoutFenced(endpoints, fence), troubled, offers.members)
 }
 
-// troubleOf says why the set avoids a member's healthy instances, or uses them despite missed pings. Otherwise it returns "".
+// troubleOf says why the set avoids a member's healthy instances, or uses them despite missed
+// pings. Otherwise it returns "".
 func (s EndpointSet) troubleOf(member netip.AddrPort) string {
 	if s.shared == nil {
 		return ""

@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// sharedMaps connects the store of all maps to its readers, to the disk and to the node's problem list.
+// sharedMaps connects the store of all maps to its readers, to the disk and to the node's problem
+// list.
 type sharedMaps struct {
 	replicated *replication.Maps
 	cluster    replication.Cluster
@@ -40,8 +41,8 @@ type sharedMaps struct {
 	refusedAt time.Time
 }
 
-// An openMap is a map that the application has opened. An empty map is kept only while the application references it,
-// so that neither arbitrary names nor emptied maps fill memory.
+// An openMap is a map that the application has opened. An empty map is kept only while the
+// application references it, so that neither arbitrary names nor emptied maps fill memory.
 type openMap struct {
 	weak.Pointer[Map]
 	kept *Map
@@ -106,7 +107,8 @@ func (s *sharedMaps) change(m *Map, e *replica.Entry) {
 
 func (s *sharedMaps) sweep() { s.replicated.With(func(store *replica.Store) { store.Sweep(s.now()) }) }
 
-// setAside saves the maps before a long absence makes the store drop entries, so that an operator can recover them.
+// setAside saves the maps before a long absence makes the store drop entries, so that an operator
+// can recover them.
 func (s *sharedMaps) setAside(store *replica.Store) {
 	if time.Since(s.aside) < problem.IncidentDuration {
 		return
@@ -143,8 +145,8 @@ func (s *sharedMaps) wrongClock(of ID, ahead time.Duration) {
 		"so of two concurrent writes the earlier may win: look at how the clocks are synchronised", who, ahead.Abs().Hours(), direction))
 }
 
-// manyDeleted is the total size of tombstones, in bytes, above which a problem is reported. If steady deletions would
-// reach the tombstone limit in three days, this leaves 18 hours to react.
+// manyDeleted is the total size of tombstones, in bytes, above which a problem is reported. If
+// steady deletions would reach the tombstone limit in three days, this leaves 18 hours to react.
 const manyDeleted = replica.MaxBytes / 4 * 3
 
 // diagnose reports maps that have outgrown a limit or are about to, or whose first copy is late

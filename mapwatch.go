@@ -11,10 +11,10 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 )
 
-// Watch returns first every entry, and then every change, until ctx ends or the node is closed. It never
-// delays the node: of a key that changes faster than the loop body runs, some values are left out, but
-// never the last one. Each entry differs from the one before it for its key. Use [Map.WatchBatches] to learn where
-// the initial snapshot ends.
+// Watch returns first every entry, and then every change, until ctx ends or the node is closed. It
+// never delays the node: of a key that changes faster than the loop body runs, some values are left
+// out, but never the last one. Each entry differs from the one before it for its key. Use
+// [Map.WatchBatches] to learn where the initial snapshot ends.
 func (m *Map) Watch(ctx context.Context) iter.Seq[Entry] { return m.watch(ctx, nil) }
 
 // watch is Watch for one key, or for all if only is nil.
@@ -42,11 +42,13 @@ func (m *Map) watch(ctx context.Context, only *string) iter.Seq[Entry] {
 	}
 }
 
-// WatchBatches is like [Map.Watch], but returns the entries in batches. The first batch comes as soon as the node is
-// [Node.Ready], and so has the maps of its cluster. It has all entries of the map, sorted by key, and is empty if the
-// map is. Each later batch has the keys that have changed since the one before it, each once, and is never empty.
+// WatchBatches is like [Map.Watch], but returns the entries in batches. The first batch comes as
+// soon as the node is [Node.Ready], and so has the maps of its cluster. It has all entries of the
+// map, sorted by key, and is empty if the map is. Each later batch has the keys that have changed
+// since the one before it, each once, and is never empty.
 //
-// The caller may keep and change the slices. A batch is not a transaction: two writes may come in different batches.
+// The caller may keep and change the slices. A batch is not a transaction: two writes may come in
+// different batches.
 func (m *Map) WatchBatches(ctx context.Context) iter.Seq[[]Entry] { return m.watchBatches(ctx, nil) }
 
 // watchBatches is WatchBatches for one key, or for all if only is nil.
@@ -89,7 +91,8 @@ func (k mapKey) WatchBatches(ctx context.Context) iter.Seq[[]Entry] {
 	return k.m.watchBatches(ctx, &k.key)
 }
 
-// A mapWatcher is a call of Watch or WatchBatches. It has the keys whose values differ from those that it has returned.
+// A mapWatcher is a call of Watch or WatchBatches. It has the keys whose values differ from those
+// that it has returned.
 type mapWatcher struct {
 	pending list.List // Each element is an Entry with the value that the watcher last saw.
 	places  map[string]*list.Element

@@ -50,9 +50,10 @@ func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
 // Deprecated: A member is listed together with its name and tags, see [Member.Name].
 func (m Member) Described() bool { return m.metadata != "" }
 
-// Gone reports whether the process of the member is proven gone: its machine has refused a connection of this node. That is known
-// within milliseconds of a crash, while the member is still a suspect for [swim.Config.RestartGrace]. If the suspicion came
-// first, there is a second [EventSuspect]. A member behind a proxy whose port was closed for a moment refutes the suspicion.
+// Gone reports whether the process of the member is proven gone: its machine has refused a
+// connection of this node. That is known within milliseconds of a crash, while the member is still
+// a suspect for [swim.Config.RestartGrace]. If the suspicion came first, there is a second
+// [EventSuspect]. A member behind a proxy whose port was closed for a moment refutes the suspicion.
 func (m Member) Gone() bool {
 	return (m.State == Suspect || m.State == Down) && m.Cause != nil && m.Cause.Proof == swim.ProofRefused
 }
@@ -71,8 +72,8 @@ func isPeer(m Member) bool { return m.State.Active() && !m.Self }
 
 // Name returns the name from the [Config] of the member. It is empty if there is none.
 //
-// A member is listed when its name and tags are known. If that takes more than a second, it is listed
-// without them, and an [EventUpdated] follows.
+// A member is listed when its name and tags are known. If that takes more than a second, it is
+// listed without them, and an [EventUpdated] follows.
 func (m Member) Name() string { return m.metadata.Name() }
 
 // Tag returns the value of one tag of the member. The time it takes grows with the number of tags.

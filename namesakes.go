@@ -21,7 +21,8 @@ const (
 	ownsNothing                       // A younger member with the same name has replaced this one.
 )
 
-// findNamesakes returns the roles of the members that cannot be hashed by name because another member shares that name.
+// findNamesakes returns the roles of the members that cannot be hashed by name because another
+// member shares that name.
 func findNamesakes(members []*Member) map[*Member]namesakeRole {
 	first, groups := make(map[string]*Member, len(members)), make(map[*Member][]*Member)
 	for _, m := range members {
@@ -48,7 +49,8 @@ func assignRoles(roles map[*Member]namesakeRole, group []*Member) {
 	}
 	var owners []*Member
 	for _, m := range group {
-		// A rescheduled pod can rejoin before its predecessor is declared down. The overlap must not move other members' keys.
+		// A rescheduled pod can rejoin before its predecessor is declared down. The overlap must
+		// not move other members' keys.
 		if m.State == Suspect && m.ID.Generation() < youngest {
 			roles[m] = ownsNothing
 		} else {

@@ -42,8 +42,9 @@ func (d *draft) apply(note swim.Notification[ID], known metadata.Encoded, now ti
 	return e
 }
 
-// confirm adds the second accuser to the cause of a suspect, so that callers can avoid its services. A suspect without
-// services stays as it is, because an event would only make work for the watchers on a network that is already bad.
+// confirm adds the second accuser to the cause of a suspect, so that callers can avoid its
+// services. A suspect without services stays as it is, because an event would only make work for
+// the watchers on a network that is already bad.
 func (d *draft) confirm(note swim.Notification[ID]) {
 	m, _ := d.find(note.Member.ID.Addr())
 	if m.ID != note.Member.ID || m.State != Suspect || m.Cause == nil {

@@ -13,18 +13,21 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An Ownership is a snapshot of which members own which keys, from [Node.WatchOwners] or [Node.WatchOwnersOf]. It
-// never changes, is cheap to copy, and may be used by any goroutine. In the zero value, no key has an owner.
+// An Ownership is a snapshot of which members own which keys, from [Node.WatchOwners] or
+// [Node.WatchOwnersOf]. It never changes, is cheap to copy, and may be used by any goroutine. In
+// the zero value, no key has an owner.
 //
-// It is the view of one node. While news of a change spreads, and during a partition, two members can both
-// believe that they own a key. Use it for work that may be done twice, such as caching and sharding.
+// It is the view of one node. While news of a change spreads, and during a partition, two members
+// can both believe that they own a key. Use it for work that may be done twice, such as caching and
+// sharding.
 type Ownership struct {
 	index    *ownerIndex // The index is nil if there are no owners.
 	standIns *standIns   // This is nil unless the node was declared down during the watch.
 }
 
-// Owners returns what [Node.Owners] or [Node.OwnersOf] returned at the time of the snapshot, at the same cost. The
-// states and tags of the members are from that time too; [Node.Member] has the current ones.
+// Owners returns what [Node.Owners] or [Node.OwnersOf] returned at the time of the snapshot, at the
+// same cost. The states and tags of the members are from that time too; [Node.Member] has the
+// current ones.
 func (o Ownership) Owners(key string, count int) []Member { return o.index.owners(key, count) }
 
 // Owns reports whether this node is among the first count owners of a key.
@@ -32,16 +35,18 @@ func (o Ownership) Owns(key string, count int) bool {
 	return o.includesSelf(o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count))
 }
 
-// Moved compares the first count owners of a key with those in an earlier snapshot. It returns the members that have
-// lost the key and those that have gained it, each with the most important one first. Both are empty if the key has
-// the same owners, in any order. This node has gained the key if a member in the result to has [Member.Self].
+// Moved compares the first count owners of a key with those in an earlier snapshot. It returns the
+// members that have lost the key and those that have gained it, each with the most important one
+// first. Both are empty if the key has the same owners, in any order. This node has gained the key
+// if a member in the result to has [Member.Self].
 //
-// Members are compared by their [ID]. So a member that has restarted at its address is in from with its old identity
-// and in to with its new one: it may lack the data of its keys.
+// Members are compared by their [ID]. So a member that has restarted at its address is in from with
+// its old identity and in to with its new one: it may lack the data of its keys.
 //
-// If the others had declared this node down, as in a partition, its return counts as a move of all its keys: it is in
-// to, and from has the members that probably owned the key meanwhile. Members come back one after another, so this can
-// happen more than once for a key, and the last time names the best guess.
+// If the others had declared this node down, as in a partition, its return counts as a move of all
+// its keys: it is in to, and from has the members that probably owned the key meanwhile. Members
+// come back one after another, so this can happen more than once for a key, and the last time names
+// the best guess.
 func (o Ownership) Moved(before Ownership, key string, count int) (from, to []Member) {
 	old := before.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
 	current := o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
@@ -64,7 +69,8 @@ func (o Ownership) includesSelf(owners []rendezvous.Candidate) bool {
 	return slices.ContainsFunc(owners, func(c rendezvous.Candidate) bool { return o.index.at(c.Position()).Self })
 }
 
-// without returns the members in owners that are missing from others, which belongs to another snapshot.
+// without returns the members in owners that are missing from others, which belongs to another
+// snapshot.
 func (o Ownership) without(owners []rendezvous.Candidate, other Ownership, others []rendezvous.Candidate) (rest []Member) {
 	for _, c := range owners {
 		m := o.index.at(c.Position())
@@ -75,7 +81,8 @@ func (o Ownership) without(owners []rendezvous.Candidate, other Ownership, other
 	return rest
 }
 
-// equal reports whether two snapshots have the same owners with the same hash inputs, and so agree on every key.
+// equal reports whether two snapshots have the same owners with the same hash inputs, and so agree
+// on every key.
 func (o Ownership) equal(other Ownership) bool {
 	if o.index == nil || other.index == nil {
 		return o.isEmpty() && other.isEmpty()
@@ -87,21 +94,25 @@ func (o Ownership) equal(other Ownership) bool {
 
 func (o Ownership) isEmpty() bool { return o.index == nil || o.index.table.IsEmpty() }
 
-// WatchOwners returns snapshots of [Node.Owners]: the first as soon as the node is [Node.Ready], and another whenever
-// keys can have moved. That is when an owner joins, leaves, is declared down, gets a new [ID], drains, resumes, or
-// changes its weight or zone, and when this node learns that it was declared down. Suspicions and other tags yield nothing.
+// WatchOwners returns snapshots of [Node.Owners]: the first as soon as the node is [Node.Ready],
+// and another whenever keys can have moved. That is when an owner joins, leaves, is declared down,
+// gets a new [ID], drains, resumes, or changes its weight or zone, and when this node learns that
+// it was declared down. Suspicions and other tags yield nothing.
 //
-// After the first snapshot, the sequence follows Node.Owners whether the node is ready or not. A node that has left
-// owns no keys. One that is cut off declares the others down and owns all keys, until it reaches them again.
+// After the first snapshot, the sequence follows Node.Owners whether the node is ready or not. A
+// node that has left owns no keys. One that is cut off declares the others down and owns all keys,
+// until it reaches them again.
 //
-// WatchOwners never delays the node. A slow loop skips to the latest snapshot, and so does not see a change that was
-// undone in the meantime. The sequence ends with ctx, and when the node is closed.
+// WatchOwners never delays the node. A slow loop skips to the latest snapshot, and so does not see
+// a change that was undone in the meantime. The sequence ends with ctx, and when the node is
+// closed.
 func (n *Node) WatchOwners(ctx context.Context) iter.Seq[Ownership] {
 	return n.watchOwnership(ctx, n.members.owners.of)
 }
 
-// WatchOwnersOf is [Node.WatchOwners] for [Node.OwnersOf]. Keys also move when a member offers or withdraws the
-// service, but not when the service fails. While no member offers it, the snapshot has no owners.
+// WatchOwnersOf is [Node.WatchOwners] for [Node.OwnersOf]. Keys also move when a member offers or
+// withdraws the service, but not when the service fails. While no member offers it, the snapshot
+// has no owners.
 //
 // If name is not a valid [Service.Name], WatchOwnersOf logs an error and ends at once.
 func (n *Node) WatchOwnersOf(ctx context.Context, name string) iter.Seq[Ownership] {
@@ -111,7 +122,8 @@ func (n *Node) WatchOwnersOf(ctx context.Context, name string) iter.Seq[Ownershi
 	return n.watchOwnership(ctx, func(v *view) *ownerIndex { return n.members.services.of(v).ownerIndex(name) })
 }
 
-// watchOwnership builds and compares the indexes on the watcher's goroutine, so that the loop only has to wake it.
+// watchOwnership builds and compares the indexes on the watcher's goroutine, so that the loop only
+// has to wake it.
 func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerIndex) iter.Seq[Ownership] {
 	return func(yield func(Ownership) bool) {
 		if n.WaitReady(ctx) != nil {
@@ -141,18 +153,21 @@ func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerInd
 	}
 }
 
-// While other members consider this node down, one of them stands in as the owner of each of its keys. The node
-// learns of that only afterwards, in one of two ways. Either it is told, with an EventRejoined. Or several members
-// that it considered down come back, and it has had to refute an accusation since it lost them. One member does not
-// count, because declaring a node down takes two accusers.
+// While other members consider this node down, one of them stands in as the owner of each of its
+// keys. The node learns of that only afterwards, in one of two ways. Either it is told, with an
+// EventRejoined. Or several members that it considered down come back, and it has had to refute an
+// accusation since it lost them. One member does not count, because declaring a node down takes two
+// accusers.
 //
-// The node never learns who the stand-ins were. But they are the members that it could not reach meanwhile, which
-// come back at about that time. If it was paused and lost contact with nobody, all other members count as stand-ins.
+// The node never learns who the stand-ins were. But they are the members that it could not reach
+// meanwhile, which come back at about that time. If it was paused and lost contact with nobody, all
+// other members count as stand-ins.
 
 // reunionTime is how long the members on the other side of a healed partition may take to reappear.
 const reunionTime = time.Minute
 
-// standIns are the members that have owned the keys of this node during one absence. They never change.
+// standIns are the members that have owned the keys of this node during one absence. They never
+// change.
 type standIns struct {
 	absence uint64 // The absences during one watch are numbered from 1.
 	index   *ownerIndex
@@ -170,7 +185,8 @@ type standInTracker struct {
 // An outage is a period during which this node considered a member down.
 type outage struct{ began, ended time.Time }
 
-// follow compares two successive views, and returns the current stand-ins. index has the owners of the later view.
+// follow compares two successive views, and returns the current stand-ins. index has the owners of
+// the later view.
 func (t *standInTracker) follow(before, after *view, index *ownerIndex, now time.Time) *standIns {
 	reunionEnds := t.noticed.Add(reunionTime)
 	isReunion := now.Before(reunionEnds)
@@ -194,7 +210,8 @@ func (t *standInTracker) follow(before, after *view, index *ownerIndex, now time
 	return t.current
 }
 
-// noteReturns notes the members that were down and are active again without a restart, and reports whether there are any.
+// noteReturns notes the members that were down and are active again without a restart, and reports
+// whether there are any.
 func (t *standInTracker) noteReturns(before, after *view, now time.Time) (hasReturns bool) {
 	for _, page := range before.pages {
 		for i := range page {
@@ -212,7 +229,8 @@ func (t *standInTracker) noteReturns(before, after *view, now time.Time) (hasRet
 	return hasReturns
 }
 
-// countAccusers returns how many of the returned members were lost before the node's latest refutation.
+// countAccusers returns how many of the returned members were lost before the node's latest
+// refutation.
 func (t *standInTracker) countAccusers() (count int) {
 	for _, o := range t.returned {
 		if o.began.Before(t.refuted) {
@@ -231,7 +249,8 @@ func (t *standInTracker) choose(index *ownerIndex) *ownerIndex {
 	return returned
 }
 
-// only returns an index of the included owners, which keep their weights and their order for each key.
+// only returns an index of the included owners, which keep their weights and their order for each
+// key.
 func (x *ownerIndex) only(includes func(*Member) bool) *ownerIndex {
 	pages := make([]rendezvous.Page, len(x.pages))
 	for p, page := range x.pages {
@@ -240,7 +259,8 @@ func (x *ownerIndex) only(includes func(*Member) bool) *ownerIndex {
 	return newOwnerIndex(x.view, pages)
 }
 
-// since returns those of the first count stand-ins for a key that were not known in an earlier snapshot.
+// since returns those of the first count stand-ins for a key that were not known in an earlier
+// snapshot.
 func (s *standIns) since(before *standIns, key string, count int) []Member {
 	if s == nil || s == before || before != nil && before.absence > s.absence {
 		return nil

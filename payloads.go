@@ -22,9 +22,9 @@ func (p payloads) Receive(item []byte, sender ID) (swim.Key, bool, error) {
 // Wants implements [swim.BroadcastHandler]. Every member passes payloads on.
 func (payloads) Wants(swim.Member[ID]) bool { return true }
 
-// Digest implements [swim.StateHandler]. While writes are queued for lack of bandwidth, the map replicas differ for a
-// known reason, and a repair would only send the same entries again. So packets carry no digest then, and other
-// members' digests are ignored.
+// Digest implements [swim.StateHandler]. While writes are queued for lack of bandwidth, the map
+// replicas differ for a known reason, and a repair would only send the same entries again. So
+// packets carry no digest then, and other members' digests are ignored.
 func (p payloads) Digest() uint64 {
 	if p.node.client.Budget().HasBacklog() {
 		return 0

@@ -8,7 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A pingDirectory is the [pinger.Directory] of a node. It reads the latest view, and the loop calls it.
+// A pingDirectory is the [pinger.Directory] of a node. It reads the latest view, and the loop calls
+// it.
 type pingDirectory struct {
 	members *members
 	core    loop.Records
@@ -16,7 +17,8 @@ type pingDirectory struct {
 
 func (d pingDirectory) index() *serviceIndex { return d.members.services.of(d.members.view()) }
 
-// hasServices does not use the index, which would keep an old view in the memory of a node without services.
+// hasServices does not use the index, which would keep an old view in the memory of a node without
+// services.
 func (d pingDirectory) hasServices() bool {
 	for m := range d.members.view().all() {
 		if m.mayOffer() {
@@ -57,7 +59,8 @@ func (d pingDirectory) Services(at swim.Addr) iter.Seq[string] {
 	}
 }
 
-// Witnesses implements [pinger.Directory]. If the node itself is an endpoint, then the answer of any member counts.
+// Witnesses implements [pinger.Directory]. If the node itself is an endpoint, then the answer of
+// any member counts.
 func (d pingDirectory) Witnesses(service string) iter.Seq[swim.Addr] {
 	return func(yield func(swim.Addr) bool) {
 		index := d.index()

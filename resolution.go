@@ -16,7 +16,8 @@ import (
 // This file caches the endpoints of all services until the members or the results of pings change.
 // The work runs on the callers' goroutines, not on the event loop.
 
-// reportTime is how long the event loop's report on the member list's completeness is cached while the view is unchanged.
+// reportTime is how long the event loop's report on the member list's completeness is cached while
+// the view is unchanged.
 const reportTime = 100 * time.Millisecond
 
 // A resolutionCache has the latest resolution. Any goroutine may use it.
@@ -126,8 +127,8 @@ func (n *Node) endpointsVersion() any {
 	return endpointsVersion{listing: r.listing, knowledge: r.report.Knowledge, knowsCluster: r.report.Why == nil}
 }
 
-// reportForCallers is like report, except that a node that has left still trusts its member list, because the
-// application may have calls to finish. It runs on the event loop.
+// reportForCallers is like report, except that a node that has left still trusts its member list,
+// because the application may have calls to finish. It runs on the event loop.
 func (n *Node) reportForCallers() insight.Report {
 	if !n.core.Self().State.Active() && n.readiness.Standing().Stage == joining.Joined {
 		return insight.Report{Why: n.readiness.WhyUnjoined()}
@@ -135,7 +136,8 @@ func (n *Node) reportForCallers() insight.Report {
 	return n.report()
 }
 
-// resolve returns the endpoints of a service, or an error if the node cannot tell that there are none.
+// resolve returns the endpoints of a service, or an error if the node cannot tell that there are
+// none.
 func (r *resolution) resolve(name string) (EndpointSet, error) {
 	set := r.endpointsOf(name)
 	if r.report.Why == nil || set != (EndpointSet{}) {

@@ -9,10 +9,12 @@ import (
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
 )
 
-// A serviceCache caches the service index of the most recently queried view. It is safe for concurrent use.
+// A serviceCache caches the service index of the most recently queried view. It is safe for
+// concurrent use.
 type serviceCache struct{ latest atomic.Pointer[serviceIndex] }
 
-// of returns the index of a view. It decodes only the members that have changed since the latest index.
+// of returns the index of a view. It decodes only the members that have changed since the latest
+// index.
 func (c *serviceCache) of(v *view) *serviceIndex {
 	latest := c.latest.Load()
 	if latest == nil {
@@ -40,7 +42,8 @@ type serviceIndex struct {
 	holders func() map[string][]catalog.Member
 }
 
-// nextPage indexes a page of a later view, and reuses the instances of the members that x has decoded.
+// nextPage indexes a page of a later view, and reuses the instances of the members that x has
+// decoded.
 func (x *serviceIndex) nextPage(members []Member) *servicePage {
 	return newServicePage(members, func(m *Member) []instance {
 		p, i, found := x.view.search(m.ID.Addr())
@@ -51,7 +54,8 @@ func (x *serviceIndex) nextPage(members []Member) *servicePage {
 	})
 }
 
-// offers combines the offers of one service from all pages. Its functions compute their results once.
+// offers combines the offers of one service from all pages. Its functions compute their results
+// once.
 type offers struct {
 	parts   []*pageOffers
 	places  []int // The number of each part's page in the view.
@@ -87,7 +91,8 @@ func (x *serviceIndex) offersOf(name string) *offers {
 
 func (x *serviceIndex) endpoints(name string) []Endpoint { return slices.Clone(x.usable(name)) }
 
-// usable returns the usable offers that the service's fence admits. The caller must not change them.
+// usable returns the usable offers that the service's fence admits. The caller must not change
+// them.
 func (x *serviceIndex) usable(name string) []Endpoint {
 	o := x.offersOf(name)
 	if o == nil {
@@ -143,8 +148,9 @@ func (o *offers) sortHealthy() []Endpoint {
 	return all
 }
 
-// indexByName builds the service's owner index, hashing each member by its name if that is unique, and otherwise by
-// its address. It reuses the cached index of each page in which no member has a duplicate name.
+// indexByName builds the service's owner index, hashing each member by its name if that is unique,
+// and otherwise by its address. It reuses the cached index of each page in which no member has a
+// duplicate name.
 func (o *offers) indexByName(v *view) *ownerIndex {
 	namesakes, pages := findNamesakes(o.members()), make([]rendezvous.Page, len(v.pages))
 	for i, part := range o.parts {

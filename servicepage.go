@@ -20,7 +20,8 @@ type instance struct {
 	isHealthy bool
 }
 
-// mayOffer reports whether a member seems to offer a service. That is much faster than decoding its tags.
+// mayOffer reports whether a member seems to offer a service. That is much faster than decoding its
+// tags.
 func (m Member) mayOffer() bool { return servicetag.MayOffer(string(m.metadata)) }
 
 // instances decodes the services of a member that is not drained, and sorts them by name.

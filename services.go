@@ -11,30 +11,33 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// A Service is something that a member offers to callers, such as an HTTP server. Services and drains travel in
-// tags, such as selkie.service.NAME and selkie.drained. docs/agent/services.md is their guide.
+// A Service is something that a member offers to callers, such as an HTTP server. Services and
+// drains travel in tags, such as selkie.service.NAME and selkie.drained. docs/agent/services.md is
+// their guide.
 type Service struct {
 	// Name is one DNS label in lower case, of at most 62 bytes.
 	Name string
-	// Addr is where the service listens. An unspecified or missing IP stands for that of the member.
+	// Addr is where the service listens. An unspecified or missing IP stands for that of the
+	// member.
 	Addr netip.AddrPort
 	// Failure says why the service cannot take work, in at most 200 bytes. It is empty if it can.
 	Failure string
-	// Token is zero, or the fencing token of the lease to which the service is tied. An offer with a token stops
-	// being an endpoint once the caller has seen a higher token for that service, whatever has become of the newer
-	// offer. While a member that is active or restarting offers the highest token, the other members'
-	// offers without a token are not endpoints either. The module leader sets it.
+	// Token is zero, or the fencing token of the lease to which the service is tied. An offer with
+	// a token stops being an endpoint once the caller has seen a higher token for that service,
+	// whatever has become of the newer offer. While a member that is active or restarting offers
+	// the highest token, the other members' offers without a token are not endpoints either. The
+	// module leader sets it.
 	Token uint64
-	// Labels are up to eight words that are separated by commas, such as "blue,v2". Each has the form of a Name. Callers
-	// select the instances with a label as LABEL.NAME.
+	// Labels are up to eight words that are separated by commas, such as "blue,v2". Each has the
+	// form of a Name. Callers select the instances with a label as LABEL.NAME.
 	Labels string
 }
 
 // An Endpoint is where one member offers a service.
 type Endpoint struct {
 	Addr netip.AddrPort
-	// Stale says that the member is absent, although the service probably works: either its agent is restarting, or this
-	// node may be cut off. Only an [EndpointSet] has such endpoints.
+	// Stale says that the member is absent, although the service probably works: either its agent
+	// is restarting, or this node may be cut off. Only an [EndpointSet] has such endpoints.
 	Stale bool
 	// Labels are the [Service.Labels] of the instance.
 	Labels string
@@ -51,10 +54,11 @@ func (e Endpoint) Member() Member {
 	return *e.member
 }
 
-// Offer announces a service, or replaces the one with its name. Call it again whenever the failure changes: a call
-// that changes nothing sends nothing. When it returns nil, this node lists the service, and the others do within a
-// second. The errors are a bad name, address or label, those of [Node.SetTags], and [ErrLeft] once the node has left.
-// After an error nothing has changed. A node that joins again has the offers and the drain with which it left.
+// Offer announces a service, or replaces the one with its name. Call it again whenever the failure
+// changes: a call that changes nothing sends nothing. When it returns nil, this node lists the
+// service, and the others do within a second. The errors are a bad name, address or label, those of
+// [Node.SetTags], and [ErrLeft] once the node has left. After an error nothing has changed. A node
+// that joins again has the offers and the drain with which it left.
 func (n *Node) Offer(s Service) error {
 	if err := s.check(); err != nil {
 		return err
@@ -62,9 +66,9 @@ func (n *Node) Offer(s Service) error {
 	return n.metadata.Offer(servicetag.Offer(s))
 }
 
-// SetServices replaces all offers of this node in one step. Several instances of a service may have the same name
-// and different addresses. [Node.Offer] and [Node.Withdraw] replace
-// all instances with a name. The errors are those of [Node.Offer].
+// SetServices replaces all offers of this node in one step. Several instances of a service may have
+// the same name and different addresses. [Node.Offer] and [Node.Withdraw] replace all instances
+// with a name. The errors are those of [Node.Offer].
 func (n *Node) SetServices(services []Service) error {
 	offers, err := offersOf(services)
 	if err != nil {
@@ -102,21 +106,23 @@ func (n *Node) Withdraw(name string) error {
 	return n.metadata.Withdraw(name)
 }
 
-// Drain asks other members to stop sending new work: this member is not an [Endpoint] and owns no key until
-// [Node.Resume]. It still probes, holds maps and answers requests. The reason is cut to 200 bytes, and may be empty.
+// Drain asks other members to stop sending new work: this member is not an [Endpoint] and owns no
+// key until [Node.Resume]. It still probes, holds maps and answers requests. The reason is cut to
+// 200 bytes, and may be empty.
 //
-// Drain does not wait for the others, which learn of it within a second. To shut down without a failed request,
-// drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.Offer].
+// Drain does not wait for the others, which learn of it within a second. To shut down without a
+// failed request, drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are
+// those of [Node.Offer].
 func (n *Node) Drain(reason string) error {
 	return n.metadata.Drain(reason)
 }
 
-// Resume ends a drain, if there is one. It restores the weight tag to the value that the program set. The errors are
-// those of [Node.Offer].
+// Resume ends a drain, if there is one. It restores the weight tag to the value that the program
+// set. The errors are those of [Node.Offer].
 func (n *Node) Resume() error { return n.metadata.Resume() }
 
-// Endpoints returns the offers of a service that are [Member.Usable], sorted by address, in a new slice. It takes no
-// lock. [Node.Watch] has an event for each change.
+// Endpoints returns the offers of a service that are [Member.Usable], sorted by address, in a new
+// slice. It takes no lock. [Node.Watch] has an event for each change.
 //
 // Deprecated: Use [Node.Resolve]. Endpoints is empty while this node joins or is cut off, and lacks
 // servers whose agent restarts.
@@ -124,18 +130,19 @@ func (n *Node) Endpoints(name string) []Endpoint {
 	return n.members.services.of(n.members.view()).endpoints(name)
 }
 
-// OwnersOf is [Node.Owners] among the active members that offer a service and are not drained. A failure moves no
-// keys, so callers should use [EndpointSet.ForKey], which skips the owners that cannot serve.
+// OwnersOf is [Node.Owners] among the active members that offer a service and are not drained. A
+// failure moves no keys, so callers should use [EndpointSet.ForKey], which skips the owners that
+// cannot serve.
 //
-// Keys follow the name of a member, so one that returns at a new address owns what it did before. Members
-// without a name, or with the same one, are told apart by their addresses. A suspect owns nothing once a younger
-// member with its name is alive.
+// Keys follow the name of a member, so one that returns at a new address owns what it did before.
+// Members without a name, or with the same one, are told apart by their addresses. A suspect owns
+// nothing once a younger member with its name is alive.
 func (n *Node) OwnersOf(name, key string, count int) []Member {
 	return n.members.services.of(n.members.view()).owners(name, key, count)
 }
 
-// Services returns the services of the member sorted by name, including failing ones. The instances of one service
-// are sorted by address. Each address has an IP. Malformed tags are skipped.
+// Services returns the services of the member sorted by name, including failing ones. The instances
+// of one service are sorted by address. Each address has an IP. Malformed tags are skipped.
 func (m Member) Services() iter.Seq[Service] {
 	return func(yield func(Service) bool) {
 		var unsorted []Service       // Only a service with several instances needs sorting.
@@ -184,7 +191,8 @@ func (m Member) Services() iter.Seq[Service] {
 	}
 }
 
-// selectable ranges over the services of the member, once with each name under which callers find them.
+// selectable ranges over the services of the member, once with each name under which callers find
+// them.
 func (m Member) selectable() iter.Seq2[string, Service] {
 	return func(yield func(string, Service) bool) {
 		zone, _ := m.Tag("zone")
@@ -208,8 +216,8 @@ func distinctServices(all []Service) []Service {
 	return slices.CompactFunc(all, func(a, b Service) bool { return a.Name == b.Name && a.Addr == b.Addr })
 }
 
-// Usable reports whether a service of the member can take work: it has no failure, and the member is alive or
-// suspect, and neither drained nor [Member.Gone].
+// Usable reports whether a service of the member can take work: it has no failure, and the member
+// is alive or suspect, and neither drained nor [Member.Gone].
 func (m Member) Usable(s Service) bool {
 	_, isDrained := m.Tag(servicetag.Drained)
 	return s.Failure == "" && m.State.Active() && !isDrained && !m.Gone()

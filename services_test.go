@@ -191,8 +191,8 @@ func BenchmarkEndpoints(b *testing.B) {
 	})
 }
 
-// BenchmarkResolve measures what a caller does for a request, and what the first one does after a change. One of the
-// members is down, as is usual in a large cluster.
+// BenchmarkResolve measures what a caller does for a request, and what the first one does after a
+// change. One of the members is down, as is usual in a large cluster.
 func BenchmarkResolve(b *testing.B) {
 	var pods []Member
 	for i := range 1000 {

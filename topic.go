@@ -10,9 +10,10 @@ import (
 	"github.com/selkie-go/selkie/internal/node/delivery"
 )
 
-// A Topic carries the messages of one component of a program. They arrive only at the topic of the same name, and never in
-// [Node.Receive]. Each topic has queues of its own, with the same limits as the node's, so a component that does not keep up with
-// its messages delays no other. All topics share the buffer for answers, and a limit of 16,384 unanswered requests.
+// A Topic carries the messages of one component of a program. They arrive only at the topic of the
+// same name, and never in [Node.Receive]. Each topic has queues of its own, with the same limits as
+// the node's, so a component that does not keep up with its messages delays no other. All topics
+// share the buffer for answers, and a limit of 16,384 unanswered requests.
 //
 // Its methods are those of a [Node], with the same promises, and may be called from any goroutine.
 type Topic struct {
@@ -22,13 +23,13 @@ type Topic struct {
 	err     error // why the topic cannot be used
 }
 
-// Topic returns the topic with a name. The node has it from the first call until it is closed. To have it before
-// any other member can send to it, also list it in [Config.Topics]. The empty name stands for the messages of the
-// node itself.
+// Topic returns the topic with a name. The node has it from the first call until it is closed. To
+// have it before any other member can send to it, also list it in [Config.Topics]. The empty name
+// stands for the messages of the node itself.
 //
-// A name is limited to 255 bytes, and a node to 256 topics. Beyond that the methods of the topic return an error that
-// wraps [ErrTooBig] or [ErrFull], and Receive logs it and ends at once. With [WireFoca], which has no topics, the
-// error is errors.ErrUnsupported.
+// A name is limited to 255 bytes, and a node to 256 topics. Beyond that the methods of the topic
+// return an error that wraps [ErrTooBig] or [ErrFull], and Receive logs it and ends at once. With
+// [WireFoca], which has no topics, the error is errors.ErrUnsupported.
 func (n *Node) Topic(name string) *Topic {
 	if name == "" {
 		return n.plain
@@ -37,7 +38,8 @@ func (n *Node) Topic(name string) *Topic {
 	return &Topic{node: n, name: name, waiting: inbox, err: err}
 }
 
-// Send is [Node.Send] for the topic. If the member does not have it, Send returns [ErrNoTopic] at once.
+// Send is [Node.Send] for the topic. If the member does not have it, Send returns [ErrNoTopic] at
+// once.
 func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
 	if err := cmp.Or(t.err, checkContext(ctx)); err != nil {
 		return err
@@ -45,8 +47,8 @@ func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
 	return t.node.deliveries.Send(ctx, t.name, to, payload)
 }
 
-// Request is [Node.Request] for the topic. If the member does not have it, Request returns [ErrNoTopic] at
-// once.
+// Request is [Node.Request] for the topic. If the member does not have it, Request returns
+// [ErrNoTopic] at once.
 func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []byte, err error) {
 	if err := cmp.Or(t.err, checkContext(ctx)); err != nil {
 		return nil, err
@@ -61,7 +63,8 @@ func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []b
 // maxAtOnce is how many members are asked at the same time.
 const maxAtOnce = 128
 
-// RequestAll is [Node.RequestAll] for the topic. The response of a member without it has [ErrNoTopic].
+// RequestAll is [Node.RequestAll] for the topic. The response of a member without it has
+// [ErrNoTopic].
 func (t *Topic) RequestAll(ctx context.Context, question []byte, members iter.Seq[Member]) iter.Seq[Response] {
 	return func(yield func(Response) bool) {
 		var all []Member
@@ -91,8 +94,8 @@ func (t *Topic) RequestAll(ctx context.Context, question []byte, members iter.Se
 	}
 }
 
-// Broadcast is [Node.Broadcast] for the topic. Members without it ignore the payload. Broadcasts of different
-// topics may overtake each other.
+// Broadcast is [Node.Broadcast] for the topic. Members without it ignore the payload. Broadcasts of
+// different topics may overtake each other.
 func (t *Topic) Broadcast(payload []byte) error {
 	if t.err != nil {
 		return t.err

@@ -114,8 +114,8 @@ func (m *members) unsubscribe(w *watcher) {
 	delete(m.watchers, w)
 }
 
-// watch yields the items that take returns after each signal. It ends with ctx, or with the last items
-// of a closed node.
+// watch yields the items that take returns after each signal. It ends with ctx, or with the last
+// items of a closed node.
 func watch[T any](ctx context.Context, e *loop.Env, wake <-chan struct{}, take func() []T, yield func(T) bool) {
 	for open := true; ; {
 		for _, item := range take() {

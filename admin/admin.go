@@ -20,32 +20,35 @@ import (
 
 // Options are the settings of the handler. With the zero value it is read-only and needs no token.
 type Options struct {
-	// Token, unless it is empty, is required as "Authorization: Bearer TOKEN" by all routes but /livez,
-	// /readyz and the files of the web UI, which asks for it.
+	// Token, unless it is empty, is required as "Authorization: Bearer TOKEN" by all routes but
+	// /livez, /readyz and the files of the web UI, which asks for it.
 	//
-	// Without a token, everybody who reaches the handler can read the members, their tags and the shared
-	// maps. Then listen at a loopback address, or put your own authentication in front of it.
+	// Without a token, everybody who reaches the handler can read the members, their tags and the
+	// shared maps. Then listen at a loopback address, or put your own authentication in front of
+	// it.
 	Token string
 
-	// AllowChanges enables the routes that join, forget a member, drain and resume, write to maps, and
-	// send messages, broadcasts and queries in the name of the node. Otherwise they answer 403.
+	// AllowChanges enables the routes that join, forget a member, drain and resume, write to maps,
+	// and send messages, broadcasts and queries in the name of the node. Otherwise they answer 403.
 	AllowChanges bool
 
-	// Hosts are the DNS names by which clients may reach a handler without a Token, besides IP addresses
-	// and localhost. Case and port do not matter. Other names get 403, so that no web site can read the API
-	// by DNS rebinding. Names are not checked over TLS or a unix socket, nor for /livez and /readyz.
+	// Hosts are the DNS names by which clients may reach a handler without a Token, besides IP
+	// addresses and localhost. Case and port do not matter. Other names get 403, so that no web
+	// site can read the API by DNS rebinding. Names are not checked over TLS or a unix socket, nor
+	// for /livez and /readyz.
 	Hosts []string
 }
 
-// New returns the handler for a node. Its paths begin at "/": use [http.StripPrefix] to serve it below
-// a prefix. It refuses requests from pages of other sites, and serves up to 128 requests at a time.
+// New returns the handler for a node. Its paths begin at "/": use [http.StripPrefix] to serve it
+// below a prefix. It refuses requests from pages of other sites, and serves up to 128 requests at a
+// time.
 //
 // The handler records the history of the members from the call on, so call New once, right after
-// [selkie.Start]. It takes no messages from [selkie.Node.Receive]. Its goroutine and its streams end when
-// the node is closed, so close that before you wait for [http.Server.Shutdown].
+// [selkie.Start]. It takes no messages from [selkie.Node.Receive]. Its goroutine and its streams
+// end when the node is closed, so close that before you wait for [http.Server.Shutdown].
 //
-// The routes with which an agent changes its tags and keys, leaves, reloads, and serves leases, its log and
-// its metrics answer 501. The module github.com/selkie-go/selkie/prom has the metrics.
+// The routes with which an agent changes its tags and keys, leaves, reloads, and serves leases, its
+// log and its metrics answer 501. The module github.com/selkie-go/selkie/prom has the metrics.
 func New(node *selkie.Node, opts Options) http.Handler {
 	return server.New(node, server.Config{Token: opts.Token, Hosts: opts.Hosts, ReadOnly: !opts.AllowChanges})
 }

@@ -1,11 +1,12 @@
 // Package client is the Go client of selkie's admin API. It talks to an agent, or to a program that
 // serves the handler of package admin. docs/reference/http-api.md describes the routes.
 //
-// Names, tags, payloads and reasons come from other members and are returned as they are. Escape them
-// before you print them to a terminal.
+// Names, tags, payloads and reasons come from other members and are returned as they are. Escape
+// them before you print them to a terminal.
 //
-// An older agent rejects unsupported requests with the status 400, 404, 405 or 501, and leaves newer fields empty.
-// With an agent of release 0.4, [Client.WatchServices] ends after the first list.
+// An older agent rejects unsupported requests with the status 400, 404, 405 or 501, and leaves
+// newer fields empty. With an agent of release 0.4, [Client.WatchServices] ends after the first
+// list.
 package client
 
 import (
@@ -32,15 +33,15 @@ import (
 type Options struct {
 	// Token is sent as a bearer token with every request, unless it is empty.
 	Token string
-	// HTTPClient sends the requests. For a unix socket its transport has to dial that socket. The default
-	// uses no proxy, and has no timeout: the context of each call limits it.
+	// HTTPClient sends the requests. For a unix socket its transport has to dial that socket. The
+	// default uses no proxy, and has no timeout: the context of each call limits it.
 	HTTPClient *http.Client
 }
 
 // A Client talks to one member. Its methods may be called concurrently.
 //
-// If the member refuses a request, the error is an [*Error]. If it cannot be reached, the error is a
-// [*url.Error]. If an answer breaks off, the error wraps [io.ErrUnexpectedEOF].
+// If the member refuses a request, the error is an [*Error]. If it cannot be reached, the error is
+// a [*url.Error]. If an answer breaks off, the error wraps [io.ErrUnexpectedEOF].
 type Client struct {
 	base      string
 	socket    bool // The endpoint is a unix socket.
@@ -49,7 +50,8 @@ type Client struct {
 	maxAnswer int // An answer, or a line of a stream, has at most this many bytes.
 }
 
-// maxAnswer is the maximum size of a response in bytes. The names and tags of all members total at most 128 MiB.
+// maxAnswer is the maximum size of a response in bytes. The names and tags of all members total at
+// most 128 MiB.
 const maxAnswer = 512 << 20
 
 // New returns a client of the API at an endpoint, such as "unix:///run/selkie/7946.sock",
@@ -76,7 +78,8 @@ func New(endpoint string, opts Options) (*Client, error) {
 	return c, nil
 }
 
-// An Error is the answer to a request that was refused. docs/reference/http-api.md lists the statuses.
+// An Error is the answer to a request that was refused. docs/reference/http-api.md lists the
+// statuses.
 type Error struct {
 	Status int    // Status is the HTTP status code.
 	Reason string // Reason is a sentence for people. It is empty if the API itself did not answer, as for an unknown route.
@@ -91,8 +94,9 @@ func (e *Error) Error() string {
 	return text + ": " + escape.Line(e.Reason)
 }
 
-// Call sends a request to a route that has no method of its own, such as "/api/v1/overview". The path may
-// have a query. Unless they are nil, body is sent as JSON and the answer is decoded into result.
+// Call sends a request to a route that has no method of its own, such as "/api/v1/overview". The
+// path may have a query. Unless they are nil, body is sent as JSON and the answer is decoded into
+// result.
 func (c *Client) Call(ctx context.Context, method, path string, body, result any) error {
 	answer, err := c.open(ctx, method, path, body)
 	if err != nil {
@@ -111,7 +115,8 @@ func (c *Client) Call(ctx context.Context, method, path string, body, result any
 	return decode(text, result)
 }
 
-// open sends a request and returns the body of the answer. Any other status than success is an error.
+// open sends a request and returns the body of the answer. Any other status than success is an
+// error.
 func (c *Client) open(ctx context.Context, method, path string, body any) (io.ReadCloser, error) {
 	var content io.Reader
 	if body != nil {
@@ -154,7 +159,8 @@ func (c *Client) open(ctx context.Context, method, path string, body any) (io.Re
 	return nil, &Error{Status: resp.StatusCode, Reason: strings.TrimPrefix(f.Error, "selkie: ")}
 }
 
-// checkOrigin rejects a success if a redirect has turned our request into a GET, or something other than the API has answered.
+// checkOrigin rejects a success if a redirect has turned our request into a GET, or something other
+// than the API has answered.
 func checkOrigin(resp *http.Response, method, path string) error {
 	if resp.Request != nil && resp.Request.Method != method {
 		return fmt.Errorf("client: invalid answer: the request was redirected to %s and not carried out", resp.Request.URL.Redacted())
@@ -167,7 +173,8 @@ func checkOrigin(resp *http.Response, method, path string) error {
 	return nil
 }
 
-// checkText returns an error for a key or tag that is not valid UTF-8, which JSON encoding would corrupt.
+// checkText returns an error for a key or tag that is not valid UTF-8, which JSON encoding would
+// corrupt.
 func checkText(texts ...string) error {
 	if err := api.CheckText(texts...); err != nil {
 		return fmt.Errorf("client: %w", err)

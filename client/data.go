@@ -25,16 +25,17 @@ func (c *Client) Broadcast(ctx context.Context, payload []byte) error {
 	return c.Call(ctx, http.MethodPost, "/api/v1/broadcast", api.BroadcastRequest{Payload: payload}, nil)
 }
 
-// Query sends a question to the member at addr, or to all active members if addr is empty. It returns a
-// response for each as it arrives. The timeout must be positive and at most an hour. An error ends the
-// sequence; the failure of one member is in its response instead.
+// Query sends a question to the member at addr, or to all active members if addr is empty. It
+// returns a response for each as it arrives. The timeout must be positive and at most an hour. An
+// error ends the sequence; the failure of one member is in its response instead.
 func (c *Client) Query(ctx context.Context, addr string, question []byte, timeout time.Duration) iter.Seq2[Response, error] {
 	req := api.QueryRequest{To: addr, Payload: question, TimeoutSeconds: timeout.Seconds()}
 	return stream[Response](ctx, c, http.MethodPost, "/api/v1/query", req, "")
 }
 
-// QueryTagged sends a question as [Client.Query] does, to the active members that have all the given tags. Each value is a
-// regular expression that must match the whole value of the tag. The status is 404 if no member matches.
+// QueryTagged sends a question as [Client.Query] does, to the active members that have all the
+// given tags. Each value is a regular expression that must match the whole value of the tag. The
+// status is 404 if no member matches.
 func (c *Client) QueryTagged(ctx context.Context, tags map[string]string, question []byte, timeout time.Duration) iter.Seq2[Response, error] {
 	if len(tags) == 0 {
 		return failed[Response](errors.New("client: no tags were given"))
@@ -49,8 +50,8 @@ func (c *Client) QueryTagged(ctx context.Context, tags map[string]string, questi
 // Maps returns the shared maps that have keys, sorted by name.
 func (c *Client) Maps(ctx context.Context) ([]Map, error) { return get[[]Map](ctx, c, "/api/v1/maps") }
 
-// Entries returns all entries of the shared map with a name. The API cannot carry the names "" and "/": for
-// these the error of each method wraps [errors.ErrUnsupported].
+// Entries returns all entries of the shared map with a name. The API cannot carry the names "" and
+// "/": for these the error of each method wraps [errors.ErrUnsupported].
 func (c *Client) Entries(ctx context.Context, name string) ([]Entry, error) {
 	path, err := mapPath(name)
 	if err != nil {
@@ -68,8 +69,8 @@ func (c *Client) Entry(ctx context.Context, name, key string) (Entry, error) {
 	return get[Entry](ctx, c, path+"?key="+url.QueryEscape(key))
 }
 
-// WatchMap returns all entries of a shared map, and then each change. The sequence ends after an error, or when the member stops.
-// To keep a copy of the map, use [Client.WatchMapBatches].
+// WatchMap returns all entries of a shared map, and then each change. The sequence ends after an
+// error, or when the member stops. To keep a copy of the map, use [Client.WatchMapBatches].
 func (c *Client) WatchMap(ctx context.Context, name string) iter.Seq2[Entry, error] {
 	path, err := mapPath(name)
 	if err != nil {
@@ -80,13 +81,15 @@ func (c *Client) WatchMap(ctx context.Context, name string) iter.Seq2[Entry, err
 
 // A Batch has some entries of a shared map.
 type Batch struct {
-	// Snapshot says that these are all entries of the map, so that they replace those of earlier batches.
+	// Snapshot says that these are all entries of the map, so that they replace those of earlier
+	// batches.
 	Snapshot bool    `json:"snapshot"`
 	Entries  []Entry `json:"entries"`
 }
 
-// WatchMapBatches returns a snapshot of a shared map, and then its changes, as [selkie.Map.WatchBatches] does. The sequence ends
-// after an error, or when the member stops. The status is 503 if the member is not ready or has not found its cluster.
+// WatchMapBatches returns a snapshot of a shared map, and then its changes, as
+// [selkie.Map.WatchBatches] does. The sequence ends after an error, or when the member stops. The
+// status is 503 if the member is not ready or has not found its cluster.
 func (c *Client) WatchMapBatches(ctx context.Context, name string) iter.Seq2[Batch, error] {
 	path, err := mapPath(name)
 	if err != nil {
@@ -100,9 +103,9 @@ func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 	return c.write(ctx, name, writeOf(e), nil)
 }
 
-// WriteSync is [Client.Write] followed by [selkie.Node.Sync]. The timeout is at most an hour, and zero means 10
-// seconds. If it expires, the status is 504. The error wraps [errors.ErrUnsupported] if an agent is too old to wait.
-// In both cases the write is not undone.
+// WriteSync is [Client.Write] followed by [selkie.Node.Sync]. The timeout is at most an hour, and
+// zero means 10 seconds. If it expires, the status is 504. The error wraps [errors.ErrUnsupported]
+// if an agent is too old to wait. In both cases the write is not undone.
 func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout time.Duration) error {
 	req := writeOf(e)
 	req.Sync = true

@@ -18,9 +18,9 @@ func (c *Client) Members(ctx context.Context) ([]selkie.Member, error) {
 	return get[[]selkie.Member](ctx, c, "/api/v1/members")
 }
 
-// Events returns a snapshot of the members, and then every event. A client that falls behind gets another
-// snapshot, and so does one whose first snapshot was [Event.Incomplete]. The sequence ends after an error, or
-// without one when the member stops. [Reconnect] continues it.
+// Events returns a snapshot of the members, and then every event. A client that falls behind gets
+// another snapshot, and so does one whose first snapshot was [Event.Incomplete]. The sequence ends
+// after an error, or without one when the member stops. [Reconnect] continues it.
 func (c *Client) Events(ctx context.Context) iter.Seq2[Event, error] {
 	return stream[Event](ctx, c, http.MethodGet, "/api/v1/events", nil, "data: ")
 }
@@ -40,21 +40,21 @@ func (c *Client) Tags(ctx context.Context) (map[string]string, error) {
 	return get[map[string]string](ctx, c, "/api/v1/tags")
 }
 
-// Versions returns the version of selkie on each member that reports one, by address. The member may take a second to
-// ask the others.
+// Versions returns the version of selkie on each member that reports one, by address. The member
+// may take a second to ask the others.
 func (c *Client) Versions(ctx context.Context) (map[string]string, error) {
 	return get[map[string]string](ctx, c, "/api/v1/versions")
 }
 
-// Ping returns the round trip to the member at addr, which is IP:port or an IP. The timeout must be positive and at
-// most an hour. If it expires, the status is 504.
+// Ping returns the round trip to the member at addr, which is IP:port or an IP. The timeout must be
+// positive and at most an hour. If it expires, the status is 504.
 func (c *Client) Ping(ctx context.Context, addr string, timeout time.Duration) (time.Duration, error) {
 	pong, err := post[api.Pong](ctx, c, "/api/v1/ping", api.PingRequest{To: addr, TimeoutSeconds: timeout.Seconds()})
 	return duration(pong.RTTSeconds), err
 }
 
-// Join makes the member join a cluster as [selkie.Node.Join] does, and returns the members. The timeout
-// must be positive and at most an hour.
+// Join makes the member join a cluster as [selkie.Node.Join] does, and returns the members. The
+// timeout must be positive and at most an hour.
 func (c *Client) Join(ctx context.Context, seeds []string, timeout time.Duration) ([]selkie.Member, error) {
 	return post[[]selkie.Member](ctx, c, "/api/v1/join", api.JoinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds()})
 }

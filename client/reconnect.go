@@ -20,12 +20,13 @@ const (
 
 var errEnded = fmt.Errorf("client: the member has ended the stream: %w", io.ErrUnexpectedEOF)
 
-// Reconnect opens a stream again whenever it ends, such as when the agent restarts. It is meant for [Client.Events],
-// [Client.WatchServices] and [Client.WatchMapBatches], which begin with the whole state each time.
+// Reconnect opens a stream again whenever it ends, such as when the agent restarts. It is meant for
+// [Client.Events], [Client.WatchServices] and [Client.WatchMapBatches], which begin with the whole
+// state each time.
 //
-// The sequence has an error for each interruption and each failed attempt, and goes on within a second. Keep the state
-// that you have until the next one arrives. The sequence ends with ctx, and after an error that would only repeat itself,
-// such as a wrong token or a bad name.
+// The sequence has an error for each interruption and each failed attempt, and goes on within a
+// second. Keep the state that you have until the next one arrives. The sequence ends with ctx, and
+// after an error that would only repeat itself, such as a wrong token or a bad name.
 func Reconnect[T any](ctx context.Context, stream iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T

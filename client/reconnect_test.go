@@ -18,7 +18,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// attempts returns a stream that has the number of the attempt, lasts for some time, and ends with an error unless that is nil.
+// attempts returns a stream that has the number of the attempt, lasts for some time, and ends with
+// an error unless that is nil.
 func attempts(lasts time.Duration, end error) iter.Seq2[int, error] {
 	count := 0
 	return func(yield func(int, error) bool) {

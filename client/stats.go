@@ -2,8 +2,9 @@ package client
 
 import "encoding/json"
 
-// Stats are the counters and sizes of a member. [selkie.Stats] and [swim.Stats] explain them. Drops and
-// Refused count packets by reason, and MessagesSent and MessagesReceived by their type in the protocol.
+// Stats are the counters and sizes of a member. [selkie.Stats] and [swim.Stats] explain them. Drops
+// and Refused count packets by reason, and MessagesSent and MessagesReceived by their type in the
+// protocol.
 //
 // [swim.Stats]: https://pkg.go.dev/github.com/selkie-go/selkie/swim#Stats
 // [selkie.Stats]: https://pkg.go.dev/github.com/selkie-go/selkie#Stats

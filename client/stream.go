@@ -8,8 +8,8 @@ import (
 	"iter"
 )
 
-// stream sends a request whose answer is a stream of JSON values, and decodes them. Each line that begins
-// with the prefix has a value after it. An error ends the sequence.
+// stream sends a request whose answer is a stream of JSON values, and decodes them. Each line that
+// begins with the prefix has a value after it. An error ends the sequence.
 func stream[T any](ctx context.Context, c *Client, method, path string, body any, prefix string) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T

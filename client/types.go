@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 )
 
-// A Self describes the member that serves the API. In JSON it is one object with the keys of the member.
+// A Self describes the member that serves the API. In JSON it is one object with the keys of the
+// member.
 type Self struct {
 	Member    selkie.Member  `json:"-"`
 	Wire      string         `json:"wire"` // Wire is the wire format, as [selkie.Wire] prints it.
@@ -22,13 +23,17 @@ type Self struct {
 	Uptime    time.Duration  `json:"-"`         // Uptime counts from when the member began to serve the API.
 	Members   map[string]int `json:"members"`   // Members counts the members in each state.
 	Problems  []Problem      `json:"problems"`
-	// Incomplete, if set, says why the member does not know its cluster, so that it may lack members, services and keys.
+	// Incomplete, if set, says why the member does not know its cluster, so that it may lack
+	// members, services and keys.
 	Incomplete string `json:"incomplete,omitempty"`
-	// Transport is "udp" or "tcp". A program that embeds a node leaves it empty unless it has TCP connections or a certificate.
+	// Transport is "udp" or "tcp". A program that embeds a node leaves it empty unless it has TCP
+	// connections or a certificate.
 	Transport string `json:"transport,omitempty"`
-	// CertificateExpiry is when the member's certificate or a CA above it expires. It is zero without TLS.
+	// CertificateExpiry is when the member's certificate or a CA above it expires. It is zero
+	// without TLS.
 	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
-	// PeerCertificates has the certificates of the currently connected members, sorted by address. It is nil without TLS.
+	// PeerCertificates has the certificates of the currently connected members, sorted by address.
+	// It is nil without TLS.
 	PeerCertificates []PeerCertificate `json:"peer_certificates,omitzero"`
 	// RevocationLists has the lists in force, sorted by issuer. It is nil without TLS.
 	RevocationLists []RevocationList `json:"revocation_lists,omitzero"`
@@ -94,13 +99,13 @@ type Problem struct {
 // An Event is a [selkie.Event] of the member, or a payload that an agent received.
 type Event struct {
 	Time time.Time `json:"time"`
-	// Kind is a word as [selkie.EventKind] prints it, or "message" or "broadcast". Later versions may add
-	// kinds.
+	// Kind is a word as [selkie.EventKind] prints it, or "message" or "broadcast". Later versions
+	// may add kinds.
 	Kind    string          `json:"kind"`
 	Member  selkie.Member   `json:"-"`       // This member changed, or sent the payload.
 	Members []selkie.Member `json:"members"` // Only a snapshot lists the members.
-	// Incomplete says that a snapshot may lack members, because the member has not joined its cluster yet. A complete
-	// one follows when it has.
+	// Incomplete says that a snapshot may lack members, because the member has not joined its
+	// cluster yet. A complete one follows when it has.
 	Incomplete bool `json:"-"`
 
 	From        string  `json:"from"` // From is the address of a payload's sender.
@@ -166,7 +171,8 @@ type Entry struct {
 	Value     []byte  `json:"value,omitempty"`
 	ValueText *string `json:"value_text,omitempty"` // ValueText repeats a UTF-8 value. A write uses it only if Value is nil.
 	Deleted   bool    `json:"deleted,omitempty"`
-	// KeyBytes is the key if that is not valid UTF-8. Key then has U+FFFD in place of each invalid byte.
+	// KeyBytes is the key if that is not valid UTF-8. Key then has U+FFFD in place of each invalid
+	// byte.
 	KeyBytes []byte `json:"key_bytes,omitempty"`
 }
 
@@ -192,6 +198,7 @@ type Key struct {
 	Heard   *time.Time  `json:"heard,omitempty"`   // The latest packet under this key came at this time.
 	Missing []MemberRef `json:"missing"`           // These active members may not accept the key.
 	Using   []MemberRef `json:"using"`             // These active members may encrypt with the key.
-	// Accepting lists the active members that have announced that they accept the key. It is nil if the agent does not say.
+	// Accepting lists the active members that have announced that they accept the key. It is nil if
+	// the agent does not say.
 	Accepting []MemberRef `json:"accepting"`
 }

@@ -2,7 +2,8 @@ package foca
 
 import "github.com/selkie-go/selkie/swim"
 
-// Protocol returns cfg as it is. A core follows foca's rules whenever it has a codec of this package.
+// Protocol returns cfg as it is. A core follows foca's rules whenever it has a codec of this
+// package.
 //
 // Deprecated: Use the configuration itself.
 func Protocol(cfg swim.Config) swim.Config { return cfg }

@@ -218,8 +218,8 @@ func TestPayloadThatTheHandlerCallsNewIsSpread(t *testing.T) {
 	})
 }
 
-// A peer is an identity as public users of foca write it: an address, a name, and a counter that alone decides which of
-// two is the later one.
+// A peer is an identity as public users of foca write it: an address, a name, and a counter that
+// alone decides which of two is the later one.
 type peer struct {
 	host  byte
 	name  byte
@@ -269,8 +269,8 @@ type member struct {
 	values map[byte]byte
 }
 
-// Receive passes on each value that is newer than ours. Its key has no version: a payload is to replace the queued one
-// of the same name.
+// Receive passes on each value that is newer than ours. Its key has no version: a payload is to
+// replace the queued one of the same name.
 func (m *member) Receive(item []byte, _ peer) (swim.Key, bool, error) {
 	isNew := item[1] > m.values[item[0]]
 	if isNew {

@@ -20,7 +20,8 @@ func simple() swim.Config {
 	return cfg
 }
 
-// configuredTown returns members that know each other and have run with these settings for a minute.
+// configuredTown returns members that know each other and have run with these settings for a
+// minute.
 func configuredTown(t *testing.T, size int, cfg swim.Config) *town {
 	w := newTown(t, size)
 	for _, p := range w.all {

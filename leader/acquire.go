@@ -14,43 +14,51 @@ import (
 
 // A Grant is the result of [Group.Acquire] and [Group.TryAcquire].
 type Grant struct {
-	// Token is the fencing token, as [Lease.Token] describes. If a renewal returns another one, the lease was lost in
-	// between.
+	// Token is the fencing token, as [Lease.Token] describes. If a renewal returns another one, the
+	// lease was lost in between.
 	Token uint64
-	// ValidFor is how long the holder may trust the lease, counted from just before its request. It is 80% of the TTL.
+	// ValidFor is how long the holder may trust the lease, counted from just before its request. It
+	// is 80% of the TTL.
 	ValidFor time.Duration
-	// HeldBy is the only field that is set if the error wraps [ErrHeld]. It names the other holder, if Raft's leader reports that
-	// name. Its token is zero while the voters are still recording the other holder's grant.
+	// HeldBy is the only field that is set if the error wraps [ErrHeld]. It names the other holder,
+	// if Raft's leader reports that name. Its token is zero while the voters are still recording
+	// the other holder's grant.
 	HeldBy Holder
 }
 
-// WithSecret returns a holder ID for [Group.TryAcquire], [Group.Acquire] and [Group.Release] that combines a public name of up to
-// 100 bytes with a secret. Somebody who copies the name from a status can then neither renew the lease nor end it while the
-// holder is still working. The secret should be random, and new after each release.
+// WithSecret returns a holder ID for [Group.TryAcquire], [Group.Acquire] and [Group.Release] that
+// combines a public name of up to 100 bytes with a secret. Somebody who copies the name from a
+// status can then neither renew the lease nor end it while the holder is still working. The secret
+// should be random, and new after each release.
 func WithSecret(name, secret string) string { return wire.WithSecret(name, secret) }
 
 // WithoutSecret returns the name under which a holder is shown, for a server's log.
 func WithoutSecret(holder string) string { return wire.WithoutSecret(holder) }
 
-// TryAcquire grants a lease to a holder in another process, or renews it if that holder has it. It is meant for servers
-// that offer leases to their clients, as the agent does. A program that does the work itself calls [Group.Lead].
+// TryAcquire grants a lease to a holder in another process, or renews it if that holder has it. It
+// is meant for servers that offer leases to their clients, as the agent does. A program that does
+// the work itself calls [Group.Lead].
 //
-// The holder keeps its own deadline, and renews the lease every eighth of [Grant.ValidFor], through any member. The
-// Group neither renews nor releases it, so it survives a restart of this member. The name of a holder is 1 to 128 bytes
-// of printable text. It must be unique, and a holder that has called [Group.Release] needs a new one, because a delayed
-// release would end its next lease. Give it a secret with [WithSecret].
+// The holder keeps its own deadline, and renews the lease every eighth of [Grant.ValidFor], through
+// any member. The Group neither renews nor releases it, so it survives a restart of this member.
+// The name of a holder is 1 to 128 bytes of printable text. It must be unique, and a holder that
+// has called [Group.Release] needs a new one, because a delayed release would end its next lease.
+// Give it a secret with [WithSecret].
 //
-// A renewal that comes on schedule waits up to a 25th of the TTL, so that all holders of a member share a few requests.
+// A renewal that comes on schedule waits up to a 25th of the TTL, so that all holders of a member
+// share a few requests.
 //
-// The error is [ErrHeld] if the lease has another holder, and wraps [ErrEvicted] too if this holder was evicted. It wraps
-// [ErrUnavailable] if the group is new or has detected a second group, or if ctx ends before a majority has decided; the lease
-// may then have been granted. The other errors are those of Lead.
+// The error is [ErrHeld] if the lease has another holder, and wraps [ErrEvicted] too if this holder
+// was evicted. It wraps [ErrUnavailable] if the group is new or has detected a second group, or if
+// ctx ends before a majority has decided; the lease may then have been granted. The other errors
+// are those of Lead.
 func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, error) {
 	return g.TryAcquireFor(ctx, name, holder, 0)
 }
 
-// TryAcquireFor is [Group.TryAcquire] with a TTL of its own, from 3 to 30 s. Zero stands for [Config.TTL]. A lease that
-// is renewed with different TTLs outlives its holder by the longest of them.
+// TryAcquireFor is [Group.TryAcquire] with a TTL of its own, from 3 to 30 s. Zero stands for
+// [Config.TTL]. A lease that is renewed with different TTLs outlives its holder by the longest of
+// them.
 func (g *Group) TryAcquireFor(ctx context.Context, name, holder string, ttl time.Duration) (Grant, error) {
 	return g.grant(ctx, name, holder, ttl, func(ctx context.Context, r wire.Request) (answer, error) {
 		if view := g.roster.View(); len(view.Groups) > 1 { // Waiting would not help, and would hide the reason.
@@ -60,9 +68,10 @@ func (g *Group) TryAcquireFor(ctx context.Context, name, holder string, ttl time
 	})
 }
 
-// Acquire is like [Group.TryAcquire], but waits until the lease is granted or ctx ends. The wait counts against
-// [Grant.ValidFor], so renew the lease before using it. If ctx ends, the error wraps [ErrHeld] only if the group has
-// reported another holder within the last six seconds, and otherwise [ErrUnavailable].
+// Acquire is like [Group.TryAcquire], but waits until the lease is granted or ctx ends. The wait
+// counts against [Grant.ValidFor], so renew the lease before using it. If ctx ends, the error wraps
+// [ErrHeld] only if the group has reported another holder within the last six seconds, and
+// otherwise [ErrUnavailable].
 func (g *Group) Acquire(ctx context.Context, name, holder string) (Grant, error) {
 	return g.AcquireFor(ctx, name, holder, 0)
 }
@@ -98,12 +107,14 @@ func (g *Group) grant(
 	return Grant{Token: a.Token, ValidFor: timing{r.TTL}.validity()}, nil
 }
 
-// Release ends a lease of [Group.TryAcquire] or [Group.Acquire], so that the next holder need not wait for it to expire.
-// The holder must have stopped its work. Release also returns nil if the holder does not have the lease.
+// Release ends a lease of [Group.TryAcquire] or [Group.Acquire], so that the next holder need not
+// wait for it to expire. The holder must have stopped its work. Release also returns nil if the
+// holder does not have the lease.
 //
-// Given only the name of a holder that has a secret, as that of [Group.Lead] does, Release counts as [Group.Evict]. It then
-// returns nil when the lease has ended, or when ctx ends while the eviction is under way. A holder without a secret is
-// released at once, whoever asks, so two holders may then be working.
+// Given only the name of a holder that has a secret, as that of [Group.Lead] does, Release counts
+// as [Group.Evict]. It then returns nil when the lease has ended, or when ctx ends while the
+// eviction is under way. A holder without a secret is released at once, whoever asks, so two
+// holders may then be working.
 func (g *Group) Release(ctx context.Context, name, holder string) error {
 	r, ctx, exit, err := g.begin(ctx, wire.OpRelease, name, holder)
 	if err != nil {
@@ -128,7 +139,8 @@ func (g *Group) Release(ctx context.Context, name, holder string) error {
 	return nil
 }
 
-// begin builds and checks a request about a lease. Like enter, it makes Close wait until exit is called.
+// begin builds and checks a request about a lease. Like enter, it makes Close wait until exit is
+// called.
 func (g *Group) begin(ctx context.Context, op wire.Op, name, holder string) (r wire.Request, call context.Context, exit func(), err error) {
 	r = wire.Request{Op: op, Lease: name, Holder: holder, Member: roster.NameOf(g.node.Self()), TTL: g.client.timing.ttl}
 	if err := r.Check(); err != nil {
@@ -154,11 +166,12 @@ func (c *client) tryAcquire(ctx context.Context, r wire.Request) (answer, error)
 	return a, unavailable(a.Reason)
 }
 
-// refusalLifetime is how long a refusal is reported as the reason for waiting. After that, a newer answer is overdue.
+// refusalLifetime is how long a refusal is reported as the reason for waiting. After that, a newer
+// answer is overdue.
 const refusalLifetime = wire.WatchInterval + time.Second
 
-// acquire waits for a grant. It asks again when the leader says that the lease is free, or there is a new leader. It
-// calls refused with each answer that makes it wait.
+// acquire waits for a grant. It asks again when the leader says that the lease is free, or there is
+// a new leader. It calls refused with each answer that makes it wait.
 func (c *client) acquire(ctx context.Context, r wire.Request, refused func(answer)) (answer, error) {
 	free, stop := c.notices.listen(r.Lease)
 	defer stop()

@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A batcher keeps one batch of requests in flight to the leader, however many callers a member has. Separate requests would queue
-// up ahead of Raft's heartbeats on a slow link, and each election that this caused would repeat them all.
+// A batcher keeps one batch of requests in flight to the leader, however many callers a member has.
+// Separate requests would queue up ahead of Raft's heartbeats on a slow link, and each election
+// that this caused would repeat them all.
 type batcher struct {
 	ctx  context.Context
 	send sendFunc
@@ -101,7 +102,8 @@ func (b *batcher) hasCalls() bool {
 	return b.isSending
 }
 
-// take returns the next batch of calls, which all go to one leader. It drops the calls whose context has ended.
+// take returns the next batch of calls, which all go to one leader. It drops the calls whose
+// context has ended.
 func (b *batcher) take() (calls []*call) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -24,7 +24,8 @@ var replayable = replay.Test{
 	Bugs:    "leasebugs.txt",
 }
 
-// A seed chooses the settings and the faults. Under internal/tools/repeat, it also fixes the scheduler and Raft's timeouts.
+// A seed chooses the settings and the faults. Under internal/tools/repeat, it also fixes the
+// scheduler and Raft's timeouts.
 func TestLeasesNeverOverlapUnderRandomFaults(t *testing.T) {
 	t.Parallel()
 	grants := 0
@@ -229,7 +230,8 @@ func injectFault(w *world, f fault, isMixed bool) {
 	}
 }
 
-// restart ends some members with a function, and starts them again, perhaps at other addresses or with another release.
+// restart ends some members with a function, and starts them again, perhaps at other addresses or
+// with another release.
 func restart(w *world, isMixed bool, end func(), members ...*member) {
 	end()
 	time.Sleep(w.between(0, 3*time.Second))

@@ -20,7 +20,8 @@ const (
 	lastPause  = 800 * time.Millisecond
 )
 
-// watchSpacing is the minimum interval between the status requests that a member sends for [Group.WatchHolders].
+// watchSpacing is the minimum interval between the status requests that a member sends for
+// [Group.WatchHolders].
 const watchSpacing = 500 * time.Millisecond
 
 // A client sends requests to Raft's leader, whoever that is at the time.
@@ -34,7 +35,8 @@ type client struct {
 	timing  timing
 	explain func(*roster.View) string // explain says why no leader can answer, or returns the empty string.
 
-	// Each kind of request has its own batches, so that a renewal waits neither for contenders nor for a large status.
+	// Each kind of request has its own batches, so that a renewal waits neither for contenders nor
+	// for a large status.
 	changes, renewals, statuses *batcher
 }
 
@@ -46,7 +48,8 @@ func newClient(ctx context.Context, router *router, r *roster.Roster, m machine,
 	return c
 }
 
-// sendRenewals merges the renewals of single leases into one request. Each caller looks for its own token in the reply.
+// sendRenewals merges the renewals of single leases into one request. Each caller looks for its own
+// token in the reply.
 func (c *client) sendRenewals(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 	merged := wire.Request{Op: wire.OpRenew, Group: leader.Tag.Group}
 	for _, r := range requests {
@@ -64,7 +67,8 @@ func (c *client) sendStatus(leader roster.Peer, requests []wire.Request) ([]wire
 	return slices.Repeat([]wire.Reply{reply}, len(requests)), err
 }
 
-// sendAlone sends one request outside of a batch. It gives up after the timeout, or as soon as there is a new leader.
+// sendAlone sends one request outside of a batch. It gives up after the timeout, or as soon as
+// there is a new leader.
 func (c *client) sendAlone(ctx context.Context, leader roster.Peer, r wire.Request, timeout time.Duration) (wire.Reply, error) {
 	ctx, cancel := c.duringTerm(ctx, leader, timeout)
 	defer cancel()
@@ -75,8 +79,9 @@ func (c *client) sendAlone(ctx context.Context, leader roster.Peer, r wire.Reque
 	return replies[0], nil
 }
 
-// sendChanges sends a batch. If the leader has not answered the previous one, it must first answer a harmless request.
-// Otherwise a contender that can send but not receive would keep renewing a lease that it does not know about.
+// sendChanges sends a batch. If the leader has not answered the previous one, it must first answer
+// a harmless request. Otherwise a contender that can send but not receive would keep renewing a
+// lease that it does not know about.
 func (c *client) sendChanges(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 	ctx, cancel := c.duringTerm(c.ctx, leader, c.timing.requestTimeout())
 	defer cancel()
@@ -93,20 +98,22 @@ func (c *client) sendChanges(leader roster.Peer, requests []wire.Request) ([]wir
 	return replies, err
 }
 
-// An answer is a reply, together with the leader that gave it and the time at which the request was sent.
+// An answer is a reply, together with the leader that gave it and the time at which the request was
+// sent.
 type answer struct {
 	wire.Reply
 	leader roster.Peer
 	sent   instant
 }
 
-// ask repeats a request until a leader has decided it or ctx ends. One attempt is on its way at a time. If the request
-// names a group, only the leader of that group is asked.
+// ask repeats a request until a leader has decided it or ctx ends. One attempt is on its way at a
+// time. If the request names a group, only the leader of that group is asked.
 func (c *client) ask(ctx context.Context, r wire.Request) (answer, error) {
 	return c.askThrough(ctx, c.changes, r, urgent)
 }
 
-// askThrough repeats a request as ask does, but in the batches of b, or alone if b is nil. A repeated attempt is urgent.
+// askThrough repeats a request as ask does, but in the batches of b, or alone if b is nil. A
+// repeated attempt is urgent.
 func (c *client) askThrough(ctx context.Context, b *batcher, r wire.Request, u urgency) (answer, error) {
 	reason, pause := "nothing was sent", firstPause
 	for ctx.Err() == nil {

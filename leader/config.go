@@ -13,25 +13,29 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// Config has the settings of one member. The zero value is a member that can hold leases and never votes.
+// Config has the settings of one member. The zero value is a member that can hold leases and never
+// votes.
 type Config struct {
-	// Dir is the directory in which a voter keeps Raft's log. It is created if it does not exist. Never copy it or
-	// restore it from a backup; a voter that has lost it is replaced automatically. A member without Dir never votes.
+	// Dir is the directory in which a voter keeps Raft's log. It is created if it does not exist.
+	// Never copy it or restore it from a backup; a voter that has lost it is replaced
+	// automatically. A member without Dir never votes.
 	Dir string
 
-	// Voters are the names of the 1, 3 or 5 members that vote, as in [selkie.Config]. Each of them needs the same list and a Dir.
-	// They create the group when all of them are present, and no other member ever votes.
+	// Voters are the names of the 1, 3 or 5 members that vote, as in [selkie.Config]. Each of them
+	// needs the same list and a Dir. They create the group when all of them are present, and no
+	// other member ever votes.
 	//
-	// If Voters is empty, somebody must call [Group.Found] once. After that, any member with a Dir may replace a voter
-	// that is missing.
+	// If Voters is empty, somebody must call [Group.Found] once. After that, any member with a Dir
+	// may replace a voter that is missing.
 	Voters []string
 
-	// TTL is how long the leases of this member outlive it, from 3 to 30 s. If zero, 5 s. A holder keeps its lease
-	// through an interruption of up to 0.7 TTL, and an election among the voters takes one to two seconds.
+	// TTL is how long the leases of this member outlive it, from 3 to 30 s. If zero, 5 s. A holder
+	// keeps its lease through an interruption of up to 0.7 TTL, and an election among the voters
+	// takes one to two seconds.
 	TTL time.Duration
 
-	// Logger receives the changes of the voters, the problems, and what happens to the leases of [Group.Lead].
-	// If nil, nothing is logged.
+	// Logger receives the changes of the voters, the problems, and what happens to the leases of
+	// [Group.Lead]. If nil, nothing is logged.
 	Logger *slog.Logger
 }
 
@@ -64,8 +68,9 @@ func (c Config) check(self string) error {
 	return wire.CheckSize(len(c.Voters))
 }
 
-// CheckDir returns the error with which [Start] would refuse the directory because it belongs to another listed voter. It
-// reads a copy, so it works while the voter runs, and before the node has joined.
+// CheckDir returns the error with which [Start] would refuse the directory because it belongs to
+// another listed voter. It reads a copy, so it works while the voter runs, and before the node has
+// joined.
 func (c Config) CheckDir(name string) error {
 	id := store.Peek(c.Dir)
 	if len(c.Voters) > 0 && id.Group != 0 && id.Name != wire.Shorten(name) {
@@ -78,7 +83,8 @@ func (c Config) mayVote(self string) bool {
 	return c.Dir != "" && (len(c.Voters) == 0 || slices.Contains(c.Voters, self))
 }
 
-// A machine has the dependencies that tests replace: the clocks, the disk, [voter.Config.Horizon] and the voter itself.
+// A machine has the dependencies that tests replace: the clocks, the disk, [voter.Config.Horizon]
+// and the voter itself.
 type machine struct {
 	now, wall func() time.Time
 	disk      store.Disk
@@ -103,8 +109,9 @@ var realMachine = machine{
 	newVoter: newVoter,
 }
 
-// An instant is a reading of both clocks. The monotonic one may stop while the machine is suspended, and the wall clock
-// may be set back, so a holder trusts whichever says that more time has passed.
+// An instant is a reading of both clocks. The monotonic one may stop while the machine is
+// suspended, and the wall clock may be set back, so a holder trusts whichever says that more time
+// has passed.
 type instant struct {
 	monotonic, wall time.Time
 }
@@ -120,14 +127,17 @@ type timing struct {
 	ttl time.Duration
 }
 
-// validity is how long a holder trusts a grant or renewal, from when it sent the request. The voters wait a full TTL
-// from a later moment. The difference covers a holder's clock that is 10 % slow and a voter's that is 10 % fast.
+// validity is how long a holder trusts a grant or renewal, from when it sent the request. The
+// voters wait a full TTL from a later moment. The difference covers a holder's clock that is 10 %
+// slow and a voter's that is 10 % fast.
 func (t timing) validity() time.Duration { return t.ttl * 8 / 10 }
 
 func (t timing) renewal() time.Duration { return t.ttl / 10 }
 
-// spacing is how long an on-schedule renewal by TryAcquire may wait to be batched with other renewals.
+// spacing is how long an on-schedule renewal by TryAcquire may wait to be batched with other
+// renewals.
 func (t timing) spacing() time.Duration { return t.ttl / 25 }
 
-// requestTimeout is how long one request may take. With slower answers a lease could not be kept anyway.
+// requestTimeout is how long one request may take. With slower answers a lease could not be kept
+// anyway.
 func (t timing) requestTimeout() time.Duration { return t.validity() / 2 }

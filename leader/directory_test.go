@@ -153,7 +153,8 @@ func TestAFileThatIsDamagedWhileItIsOpenRetiresItsVoter(t *testing.T) {
 
 var sample = flag.String("sample", "", "the name of a directory in testdata/releases that the test writes first")
 
-// lateHolder returns the holder of the lease in the log of a sample. From release 0.5 on, it has a secret.
+// lateHolder returns the holder of the lease in the log of a sample. From release 0.5 on, it has a
+// secret.
 func lateHolder(dir string) string {
 	if name := filepath.Base(dir); name == "version-1" || name == "0f4ac4ff" {
 		return "two"
@@ -161,7 +162,8 @@ func lateHolder(dir string) string {
 	return WithSecret("two", "password")
 }
 
-// Each sample is the directory of a single voter, with one lease in its snapshot and another in its log.
+// Each sample is the directory of a single voter, with one lease in its snapshot and another in its
+// log.
 func TestDirectoriesOfEveryReleaseOpenWhole(t *testing.T) {
 	if *sample != "" {
 		writeSample(t, filepath.Join("testdata", "releases", *sample))

@@ -7,13 +7,13 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// Evict takes a lease from its present holder, and never lets two holders work at once. The voters refuse the holder's renewals,
-// and the lease ends when the holder releases it or its TTL runs out. That usually takes less than a second. The holder may
-// compete for the lease again.
+// Evict takes a lease from its present holder, and never lets two holders work at once. The voters
+// refuse the holder's renewals, and the lease ends when the holder releases it or its TTL runs out.
+// That usually takes less than a second. The holder may compete for the lease again.
 //
-// Evict returns the holder when its lease has ended, or the zero Holder if the lease was free. The error wraps
-// errors.ErrUnsupported while Raft's leader needs an upgrade. It wraps [ErrUnavailable] if there is no majority, or if ctx
-// ends first; the holder may then have been evicted.
+// Evict returns the holder when its lease has ended, or the zero Holder if the lease was free. The
+// error wraps errors.ErrUnsupported while Raft's leader needs an upgrade. It wraps [ErrUnavailable]
+// if there is no majority, or if ctx ends first; the holder may then have been evicted.
 func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 	if err := wire.CheckLease(name); err != nil {
 		return Holder{}, invalid(err)
@@ -38,9 +38,10 @@ func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 	return holder, nil
 }
 
-// Yield begins to evict the holder with the given token if a contender is waiting for its lease, and does nothing otherwise. It
-// suits a holder that should stop, but only once another can take over. Repeat it with each renewal, because a contender may come
-// later. The errors are the same as for [Group.Evict].
+// Yield begins to evict the holder with the given token if a contender is waiting for its lease,
+// and does nothing otherwise. It suits a holder that should stop, but only once another can take
+// over. Repeat it with each renewal, because a contender may come later. The errors are the same as
+// for [Group.Evict].
 func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
 	_, err := g.offer(ctx, wire.Request{Op: wire.OpYield, Lease: name, Token: token})
 	return err
@@ -65,8 +66,8 @@ func (g *Group) offer(ctx context.Context, r wire.Request) (isWanted bool, err e
 	return a.Wanted, err
 }
 
-// evict asks each leader to refuse the renewals of a holder, until its lease has ended. The request names the token, so a
-// repetition cannot evict the next holder.
+// evict asks each leader to refuse the renewals of a holder, until its lease has ended. The request
+// names the token, so a repetition cannot evict the next holder.
 func (c *client) evict(ctx context.Context, holder wire.Holder) error {
 	free, stop := c.notices.listen(holder.Lease)
 	defer stop()
@@ -79,7 +80,8 @@ func (c *client) evict(ctx context.Context, holder wire.Holder) error {
 	}
 }
 
-// checkReleased returns an error if a leader of release 0.4 has ignored a release because it lacked the holder's secret.
+// checkReleased returns an error if a leader of release 0.4 has ignored a release because it lacked
+// the holder's secret.
 func (g *Group) checkReleased(ctx context.Context, release wire.Request, leader roster.Peer) error {
 	a, err := g.askStatus(ctx)
 	if err != nil {

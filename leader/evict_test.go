@@ -56,7 +56,8 @@ func TestLeadReportsAnEvictionAndLetsAnotherMemberGoFirst(t *testing.T) {
 	})
 }
 
-// The holder goes on for as long as its last grant allows, and the election makes the voters forget the eviction.
+// The holder goes on for as long as its last grant allows, and the election makes the voters forget
+// the eviction.
 func TestAnEvictionWaitsForAHolderThatIgnoresIt(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

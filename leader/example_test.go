@@ -81,7 +81,8 @@ func askPrimary(ctx context.Context, node *selkie.Node, group *leader.Group, que
 	return node.Request(ctx, member.ID, question)
 }
 
-// A test with one voter, in virtual time. It takes a fraction of a second, although a new group waits for 30.
+// A test with one voter, in virtual time. It takes a fraction of a second, although a new group
+// waits for 30.
 func TestThePrimaryAnswers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,11 +11,13 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// maxForwarded limits both the messages that a voter forwards at a time, and the members to which it forwards notices.
+// maxForwarded limits both the messages that a voter forwards at a time, and the members to which
+// it forwards notices.
 const maxForwarded = 256
 
-// A forwarder serves the members that cannot reach Raft's leader. It passes their requests on in another topic, so none
-// is forwarded twice. It repeats nothing, because a member that gets no answer asks again.
+// A forwarder serves the members that cannot reach Raft's leader. It passes their requests on in
+// another topic, so none is forwarded twice. It repeats nothing, because a member that gets no
+// answer asks again.
 type forwarder struct {
 	inbox, requests, notices *selkie.Topic
 	roster                   *roster.Roster
@@ -52,7 +54,8 @@ func (f *forwarder) forwardRequest(ctx context.Context, m selkie.Message) {
 	_ = m.Refuse("this voter cannot reach Raft's leader either")
 }
 
-// forwardNotice relays the leader's "lease is free" notice to recent senders, whom the leader knows only through this voter.
+// forwardNotice relays the leader's "lease is free" notice to recent senders, whom the leader knows
+// only through this voter.
 func (f *forwarder) forwardNotice(ctx context.Context, m selkie.Message) {
 	if m.From != f.roster.View().Leader.Member.ID {
 		return
@@ -65,7 +68,8 @@ func (f *forwarder) forwardNotice(ctx context.Context, m selkie.Message) {
 	}
 }
 
-// start runs a task in the background for a limited time, and returns false if too many are running.
+// start runs a task in the background for a limited time, and returns false if too many are
+// running.
 func (f *forwarder) start(ctx context.Context, most time.Duration, task func(context.Context)) bool {
 	select {
 	case f.slots <- struct{}{}:

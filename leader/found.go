@@ -18,17 +18,20 @@ import (
 // foundingTime is how long the voters of a new group have to answer.
 const foundingTime = 10 * time.Second
 
-// Found makes 1, 3 or 5 members with a [Config.Dir] the voters of a new group, which grants its first lease 30 s later.
-// Call it once, by hand, and never whenever a program starts: members that are cut off from their group would found a
-// second one. With [Config.Voters] the group founds itself, and voters must be empty or be the members in that list.
+// Found makes 1, 3 or 5 members with a [Config.Dir] the voters of a new group, which grants its
+// first lease 30 s later. Call it once, by hand, and never whenever a program starts: members that
+// are cut off from their group would found a second one. With [Config.Voters] the group founds
+// itself, and voters must be empty or be the members in that list.
 //
-// Found fails if this member knows of a group already, unless force is set. Force recovers from the loss of a majority
-// of the directories. It asserts that the missing voters are gone for good, and not merely cut off; otherwise two groups
-// grant the same leases. The members of the earlier group join the new one, and all its leases end. Force is
-// refused while a majority of the voters answers.
+// Found fails if this member knows of a group already, unless force is set. Force recovers from the
+// loss of a majority of the directories. It asserts that the missing voters are gone for good, and
+// not merely cut off; otherwise two groups grant the same leases. The members of the earlier group
+// join the new one, and all its leases end. Force is refused while a majority of the voters
+// answers.
 //
-// The error wraps [ErrInvalid] if the members cannot be voters or a group exists, and [ErrUnavailable] if this node is
-// not ready or a voter does not answer. In the last case the group may have been founded, as [Group.Status] shows.
+// The error wraps [ErrInvalid] if the members cannot be voters or a group exists, and
+// [ErrUnavailable] if this node is not ready or a voter does not answer. In the last case the group
+// may have been founded, as [Group.Status] shows.
 func (g *Group) Found(ctx context.Context, force bool, voters ...selkie.ID) error {
 	ctx, exit, err := g.enter(ctx)
 	if err != nil {
@@ -43,7 +46,8 @@ func (g *Group) Found(ctx context.Context, force bool, voters ...selkie.ID) erro
 	return g.founder.found(ctx, force, voters)
 }
 
-// A founder creates a new Raft group, either for [Group.Found] or automatically from [Config.Voters].
+// A founder creates a new Raft group, either for [Group.Found] or automatically from
+// [Config.Voters].
 type founder struct {
 	node   *selkie.Node
 	topic  *selkie.Topic
@@ -51,8 +55,8 @@ type founder struct {
 	list   wire.List
 }
 
-// run founds the group whenever nothing stands in the way, if this member is the first in the list. With a single
-// founder, members that have different views cannot found different groups.
+// run founds the group whenever nothing stands in the way, if this member is the first in the list.
+// With a single founder, members that have different views cannot found different groups.
 func (f *founder) run(ctx context.Context) {
 	if len(f.list.Names) == 0 || f.list.Names[0] != f.node.Self().Name() || f.node.WaitReady(ctx) != nil {
 		return
@@ -67,8 +71,8 @@ func (f *founder) run(ctx context.Context) {
 	}
 }
 
-// reachesMajority reports whether most voters of the only group answer and still have their directories. This member
-// may fail to reach their leader even then.
+// reachesMajority reports whether most voters of the only group answer and still have their
+// directories. This member may fail to reach their leader even then.
 func (f *founder) reachesMajority(ctx context.Context) bool {
 	view := f.roster.View()
 	if len(view.Groups) != 1 {
@@ -92,7 +96,8 @@ func (f *founder) reachesMajority(ctx context.Context) bool {
 	return 2*int(running.Load()) > len(view.Seats)
 }
 
-// misconfiguration describes lists of voters that differ or names that are not unique, or returns the empty string.
+// misconfiguration describes lists of voters that differ or names that are not unique, or returns
+// the empty string.
 func (f *founder) misconfiguration(view *roster.View) string {
 	if others := view.Active(func(p roster.Peer) bool { return p.Tag.List != f.list.ID }); len(others) > 0 {
 		if len(f.list.Names) == 0 {
@@ -226,7 +231,8 @@ func listOf(members []selkie.Member) wire.ListID {
 	return wire.NewList(names).ID
 }
 
-// groupsOf returns the peers' present groups and then their replaced groups, at most wire.MaxReplaces in all.
+// groupsOf returns the peers' present groups and then their replaced groups, at most
+// wire.MaxReplaces in all.
 func groupsOf(peers []roster.Peer) []wire.GroupID {
 	var all, groups []wire.GroupID
 	for _, p := range peers {

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A Group is one member's access to the leases of its cluster. Its methods may be called from any goroutine.
+// A Group is one member's access to the leases of its cluster. Its methods may be called from any
+// goroutine.
 type Group struct {
 	node      *selkie.Node
 	log       *slog.Logger
@@ -29,7 +30,8 @@ type Group struct {
 	founder   *founder
 	diagnosis *diagnosis
 
-	// open ends when Close is called, and running when Close has nothing more to hand over. Both end with the node.
+	// open ends when Close is called, and running when Close has nothing more to hand over. Both
+	// end with the node.
 	open, running context.Context
 	shut, stop    context.CancelCauseFunc
 	stopped       chan struct{} // stopped is closed when all goroutines have ended.
@@ -42,12 +44,14 @@ type Group struct {
 // inUse has the nodes that have a Group. Two groups of one node would take each other's messages.
 var inUse sync.Map
 
-// Start adds leases to a node. It does not wait for other members. A node has one Group at a time, which uses the tag
-// selkie.leader and the topics selkie.forward, selkie.leader, selkie.leases and selkie.raft.
+// Start adds leases to a node. It does not wait for other members. A node has one Group at a time,
+// which uses the tag selkie.leader and the topics selkie.forward, selkie.leader, selkie.leases and
+// selkie.raft.
 //
-// The error wraps [ErrInvalid] if a setting is wrong, and errors.ErrUnsupported with [selkie.WireFoca]. Start also fails
-// if the directory is in use, is not accessible, belongs to another voter, or was written by a later release. A damaged
-// directory or a full disk is a [ProblemDirectory] instead, and the member can still hold leases.
+// The error wraps [ErrInvalid] if a setting is wrong, and errors.ErrUnsupported with
+// [selkie.WireFoca]. Start also fails if the directory is in use, is not accessible, belongs to
+// another voter, or was written by a later release. A damaged directory or a full disk is a
+// [ProblemDirectory] instead, and the member can still hold leases.
 func Start(node *selkie.Node, cfg Config) (*Group, error) { return start(node, cfg, realMachine) }
 
 func start(node *selkie.Node, cfg Config, m machine) (*Group, error) {
@@ -136,7 +140,8 @@ func (g *Group) report() voter.Report {
 	return g.voter.Report()
 }
 
-// enter begins a call of a method. The returned context also ends when the group is closed, and exit ends the call.
+// enter begins a call of a method. The returned context also ends when the group is closed, and
+// exit ends the call.
 func (g *Group) enter(ctx context.Context) (call context.Context, exit func(), err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -153,14 +158,14 @@ func (g *Group) enter(ctx context.Context) (call context.Context, exit func(), e
 	}, nil
 }
 
-// Close ends the work of every call of [Group.Lead], waits for it to return, and releases its lease. A voter then hands
-// over Raft's leadership and, if another member can take it, its vote. That usually takes less than a second, and Close
-// gives it up after five seconds without progress. Call Close before
-// [selkie.Node.Leave], and not from inside the work.
+// Close ends the work of every call of [Group.Lead], waits for it to return, and releases its
+// lease. A voter then hands over Raft's leadership and, if another member can take it, its vote.
+// That usually takes less than a second, and Close gives it up after five seconds without progress.
+// Call Close before [selkie.Node.Leave], and not from inside the work.
 //
-// If ctx ends first, Close returns its cause, and the leases that are still held expire after their TTL. In either case
-// the member no longer votes, and other methods return [selkie.ErrClosed]. Closing the node has the effect of Close with
-// a context that has ended.
+// If ctx ends first, Close returns its cause, and the leases that are still held expire after their
+// TTL. In either case the member no longer votes, and other methods return [selkie.ErrClosed].
+// Closing the node has the effect of Close with a context that has ended.
 func (g *Group) Close(ctx context.Context) error {
 	g.mu.Lock()
 	g.shut(selkie.ErrClosed)
@@ -208,7 +213,8 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// sleep waits for d, unless interrupt fires or ctx ends first. It reports whether ctx is still open. interrupt may be nil.
+// sleep waits for d, unless interrupt fires or ctx ends first. It reports whether ctx is still
+// open. interrupt may be nil.
 func sleep(ctx context.Context, d time.Duration, interrupt <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

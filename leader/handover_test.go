@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// stopTogether ends some processes in the recommended order, each a moment after the previous one has begun to stop.
-// It returns the longest time that closing a group has taken.
+// stopTogether ends some processes in the recommended order, each a moment after the previous one
+// has begun to stop. It returns the longest time that closing a group has taken.
 func (w *world) stopTogether(members []*member, stagger time.Duration) time.Duration {
 	var stopping sync.WaitGroup
 	took := make([]time.Duration, len(members)+1)

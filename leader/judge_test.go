@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// A judge knows the true time, and sees every holder. It finds valid leases that overlap, and tokens that fall.
+// A judge knows the true time, and sees every holder. It finds valid leases that overlap, and
+// tokens that fall.
 type judge struct {
 	mu       sync.Mutex
 	tenures  map[string][]*tenure // by lease, in the order of their beginning
@@ -43,7 +44,8 @@ func (j *judge) begin(lease string, t *tenure) {
 		if earlier.isValid() {
 			j.findings = append(j.findings, fmt.Sprintf("%s and %s both hold %s", earlier.member.name, t.member.name, lease))
 		}
-		// A holder in another process may take up its own grant again, if nobody else has had one since.
+		// A holder in another process may take up its own grant again, if nobody else has had one
+		// since.
 		if t.token < earlier.token || t.token == earlier.token && t.member != earlier.member || t.token >= 1<<53 {
 			j.findings = append(j.findings, fmt.Sprintf("the token of %s went from %d to %d", lease, earlier.token, t.token))
 		}
@@ -106,8 +108,9 @@ func (m *member) contend(lease string) {
 	})
 }
 
-// contendRemotely makes the process stand for a lease as a client of TryAcquire would. When it resigns, it neither
-// releases nor renews the lease, and asks for it again just when it expires. It ignores an eviction for as long as it may.
+// contendRemotely makes the process stand for a lease as a client of TryAcquire would. When it
+// resigns, it neither releases nor renews the lease, and asks for it again just when it expires. It
+// ignores an eviction for as long as it may.
 func (m *member) contendRemotely(name string) {
 	ctx, group := m.ctx, m.group
 	m.tasks.Go(func() {

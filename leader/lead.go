@@ -9,18 +9,21 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// Lead waits for the named lease, runs work once, and releases the lease when work has returned. The name has 1 to 128 ASCII
-// letters, digits and the characters - _ . : /, and begins with a letter or digit.
+// Lead waits for the named lease, runs work once, and releases the lease when work has returned.
+// The name has 1 to 128 ASCII letters, digits and the characters - _ . : /, and begins with a
+// letter or digit.
 //
-// If the lease is lost, the context of the work ends with the cause [ErrLost]. The work must then stop at once, and Lead
-// returns an error that wraps ErrLost, and also [ErrEvicted] after an eviction.
+// If the lease is lost, the context of the work ends with the cause [ErrLost]. The work must then
+// stop at once, and Lead returns an error that wraps ErrLost, and also [ErrEvicted] after an
+// eviction.
 //
-// Call Lead again to compete for the lease again. If ctx ends or the group is closed, the context of the work ends too, but the
-// lease is renewed until the work returns. Lead then returns the work's error.
+// Call Lead again to compete for the lease again. If ctx ends or the group is closed, the context
+// of the work ends too, but the lease is renewed until the work returns. Lead then returns the
+// work's error.
 //
-// Lead keeps waiting while there is no majority; [Group.Problems] says why. If ctx ends before the work has begun, the error
-// wraps its cause. The error wraps [ErrInvalid] for an invalid name, [selkie.ErrFull] if the group has 1,024 other leases, and
-// [selkie.ErrClosed] after Close.
+// Lead keeps waiting while there is no majority; [Group.Problems] says why. If ctx ends before the
+// work has begun, the error wraps its cause. The error wraps [ErrInvalid] for an invalid name,
+// [selkie.ErrFull] if the group has 1,024 other leases, and [selkie.ErrClosed] after Close.
 func (g *Group) Lead(ctx context.Context, name string, work func(context.Context, *Lease) error) (err error) {
 	r, ctx, exit, err := g.begin(ctx, wire.OpAcquire, name, wire.WithSecret(rand.Text()[:16], rand.Text()))
 	if err != nil {
@@ -57,7 +60,8 @@ func (g *Group) Lead(ctx context.Context, name string, work func(context.Context
 	return work(working, lease)
 }
 
-// finish releases the lease of work that has returned. If the lease had ended before, it returns why.
+// finish releases the lease of work that has returned. If the lease had ended before, it returns
+// why.
 func (g *Group) finish(ctx context.Context, r wire.Request, lease *Lease) (loss error) {
 	g.renewer.remove(lease)
 	wasValid := lease.end()
@@ -77,13 +81,14 @@ func (g *Group) finish(ctx context.Context, r wire.Request, lease *Lease) (loss 
 		return errEvictedLost
 	}
 	g.log.Warn("a lease was lost", "lease", r.Lease, "token", lease.token)
-	// Release in the background: once a majority is back, it may commit a stale renewal and keep the lease for another TTL.
+	// Release in the background: once a majority is back, it may commit a stale renewal and keep
+	// the lease for another TTL.
 	g.calls.Go(func() { _ = g.release(g.open, r) })
 	return ErrLost
 }
 
-// obtain waits for a grant that is still valid when it arrives. It logs each holder that it waits for. [Group.Problems] reports
-// the other reasons for waiting.
+// obtain waits for a grant that is still valid when it arrives. It logs each holder that it waits
+// for. [Group.Problems] reports the other reasons for waiting.
 func (g *Group) obtain(ctx context.Context, r wire.Request) (*Lease, error) {
 	defer g.diagnosis.noteContender()()
 	var logged *wire.Holder
@@ -107,10 +112,12 @@ func (g *Group) obtain(ctx context.Context, r wire.Request) (*Lease, error) {
 	}
 }
 
-// releaseTime is the longest that Lead waits for the release of its lease. It is long enough for an election.
+// releaseTime is the longest that Lead waits for the release of its lease. It is long enough for an
+// election.
 const releaseTime = 2 * time.Second
 
-// giveUp releases the lease of a request. If no majority answers in time, the lease expires instead.
+// giveUp releases the lease of a request. If no majority answers in time, the lease expires
+// instead.
 func (g *Group) giveUp(r wire.Request) error {
 	ctx, cancel := context.WithTimeout(g.running, min(g.client.timing.requestTimeout(), releaseTime))
 	defer cancel()

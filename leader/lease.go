@@ -29,13 +29,14 @@ type Lease struct {
 	ended   chan struct{} // ended is closed when the lease is lost or given up.
 }
 
-// Token returns the fencing token of the lease, which stays the same while it is held. It is below 2^53, and greater
-// than that of every earlier grant of the group. It also exceeds the tokens of an earlier group, unless the wall clock
-// was wrong when one of the two was founded.
+// Token returns the fencing token of the lease, which stays the same while it is held. It is below
+// 2^53, and greater than that of every earlier grant of the group. It also exceeds the tokens of an
+// earlier group, unless the wall clock was wrong when one of the two was founded.
 func (l *Lease) Token() uint64 { return l.token }
 
-// Valid reports whether the lease is held at this moment. It reads the clocks, so it is right even if the process was
-// frozen and the context of the work has not ended yet. Once it has returned false, it always does.
+// Valid reports whether the lease is held at this moment. It reads the clocks, so it is right even
+// if the process was frozen and the context of the work has not ended yet. Once it has returned
+// false, it always does.
 func (l *Lease) Valid() bool { return l.remaining() > 0 }
 
 func (l *Lease) remaining() time.Duration {
@@ -77,19 +78,22 @@ func (l *Lease) end() bool {
 	return wasValid
 }
 
-// awaitEnd returns when the lease has ended. Timers stop during a suspend, so it also looks at the clocks in between.
+// awaitEnd returns when the lease has ended. Timers stop during a suspend, so it also looks at the
+// clocks in between.
 func (l *Lease) awaitEnd() {
 	for left := l.remaining(); left > 0; left = l.remaining() {
 		sleep(context.Background(), min(left, l.timing.renewal()), l.ended)
 	}
 }
 
-// Offer announces a service for as long as the lease is held, so that DNS, [selkie.Node.Resolve] and the clients that use
-// it lead to the holder. It is [selkie.Node.Offer] with the token of the lease. The service is withdrawn when the lease is
-// lost, and before it is released. Use the name of the service with one lease only.
+// Offer announces a service for as long as the lease is held, so that DNS, [selkie.Node.Resolve]
+// and the clients that use it lead to the holder. It is [selkie.Node.Offer] with the token of the
+// lease. The service is withdrawn when the lease is lost, and before it is released. Use the name
+// of the service with one lease only.
 //
-// Callers that are cut off, or need an upgrade, may still reach an earlier holder. So check [Lease.Valid] for each request, and
-// fence the writes. The error is [ErrLost] if the lease has ended, and otherwise comes from Node.Offer.
+// Callers that are cut off, or need an upgrade, may still reach an earlier holder. So check
+// [Lease.Valid] for each request, and fence the writes. The error is [ErrLost] if the lease has
+// ended, and otherwise comes from Node.Offer.
 func (l *Lease) Offer(s selkie.Service) error {
 	l.offering.Lock()
 	defer l.offering.Unlock()

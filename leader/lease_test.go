@@ -28,7 +28,8 @@ func TestAnotherMemberTakesOver(t *testing.T) {
 		"after Close":     {50 * time.Millisecond, func(_ *world, t *tenure) { t.member.stop() }},
 		"after a kill":    {expiry, func(_ *world, t *tenure) { t.member.kill() }},
 		"after a cut":     {expiry, func(_ *world, t *tenure) { t.member.side.Store(1) }},
-		// Gossip takes a refused connection for proof that the process is gone, but here it still runs.
+		// Gossip takes a refused connection for proof that the process is gone, but here it still
+		// runs.
 		"behind a firewall that rejects": {expiry, func(w *world, t *tenure) {
 			w.rejects.Store(true)
 			t.member.side.Store(1)

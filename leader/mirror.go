@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A mirror is a member's cache of the lease holders. It is loaded from the leader's status reply, and then follows the changes in
-// the leader's tag for the rest of that leader's term. Any goroutine may call it.
+// A mirror is a member's cache of the lease holders. It is loaded from the leader's status reply,
+// and then follows the changes in the leader's tag for the rest of that leader's term. Any
+// goroutine may call it.
 type mirror struct {
 	mu          sync.Mutex
 	leader      roster.Peer   // leader has sent the status. It is zero while the mirror needs a new status.
@@ -19,8 +20,8 @@ type mirror struct {
 	invalidated chan struct{} // invalidate closes this channel, which is nil while nobody waits for it.
 }
 
-// invalidate makes the next caller ask the leader again. A member that is cut off hears of no change, and would otherwise name
-// the old holders until it has declared the leader down.
+// invalidate makes the next caller ask the leader again. A member that is cut off hears of no
+// change, and would otherwise name the old holders until it has declared the leader down.
 func (m *mirror) invalidate() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -56,8 +57,8 @@ func (m *mirror) follows(leader roster.Peer) bool {
 	return leader.Tag.Level >= wire.LevelEviction && leader.Tag.Group == m.leader.Tag.Group && isSameTerm(leader, m.leader)
 }
 
-// advance applies the changes in a view, and returns the holders. It reports false if there is another leader or none, or if
-// the mirror has missed a change.
+// advance applies the changes in a view, and returns the holders. It reports false if there is
+// another leader or none, or if the mirror has missed a change.
 func (m *mirror) advance(view *roster.View) (holders []Holder, isCurrent bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,7 +80,8 @@ func (m *mirror) isLoaded() bool {
 	return m.index != 0
 }
 
-// withChanges returns a new list of holders. It stops growing just beyond wire.MaxLeases, which no honest leader exceeds.
+// withChanges returns a new list of holders. It stops growing just beyond wire.MaxLeases, which no
+// honest leader exceeds.
 func withChanges(holders []Holder, changes []wire.Holder) []Holder {
 	holders = slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool {
 		return slices.ContainsFunc(changes, func(change wire.Holder) bool { return change.Lease == h.Lease })

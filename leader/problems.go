@@ -28,7 +28,8 @@ const (
 	ProblemWaiting      selkie.ProblemKind = "leader-waiting"   // The group is new or has met another, and grants nothing for 30 s.
 )
 
-// graceOf is how long a condition must last to be a problem. Elections, restarts and replacements cause shorter ones.
+// graceOf is how long a condition must last to be a problem. Elections, restarts and replacements
+// cause shorter ones.
 var graceOf = map[selkie.ProblemKind]time.Duration{
 	ProblemNoMajority:   5 * time.Second,
 	ProblemVoterMissing: 15 * time.Second,
@@ -36,8 +37,8 @@ var graceOf = map[selkie.ProblemKind]time.Duration{
 	ProblemVoters:       5 * time.Second,
 }
 
-// Problems returns what is wrong with the group as this member sees it, sorted by kind. It does not wait. Each problem is
-// also logged when it begins.
+// Problems returns what is wrong with the group as this member sees it, sorted by kind. It does not
+// wait. Each problem is also logged when it begins.
 func (g *Group) Problems() []selkie.Problem { return g.diagnosis.problems() }
 
 // A diagnosis derives human-readable problems from the voters' tags.
@@ -66,7 +67,8 @@ func (d *diagnosis) noteContender() (done func()) {
 	return func() { d.contenders.Add(-1) }
 }
 
-// run looks for problems every second, unless nobody in the cluster may vote and no call waits for a lease.
+// run looks for problems every second, unless nobody in the cluster may vote and no call waits for
+// a lease.
 func (d *diagnosis) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := d.roster.View()
@@ -152,7 +154,8 @@ func (d *diagnosis) conditions(view *roster.View) map[selkie.ProblemKind]string 
 	return found
 }
 
-// whyLeaderless says why this member has no leader to ask, or returns the empty string if a leader should answer.
+// whyLeaderless says why this member has no leader to ask, or returns the empty string if a leader
+// should answer.
 func (d *diagnosis) whyLeaderless(view *roster.View) string {
 	missing := missingVoters(view)
 	switch {
@@ -182,7 +185,8 @@ func (d *diagnosis) whyLeaderless(view *roster.View) string {
 	return "this member knows of no member that may vote" + howToVote
 }
 
-// describeStopped returns a message suffix that lists the members of the group that run but do not vote, if there are any.
+// describeStopped returns a message suffix that lists the members of the group that run but do not
+// vote, if there are any.
 func describeStopped(view *roster.View) string {
 	stopped := view.Active(func(p roster.Peer) bool { return p.Tag.Group == view.Group && !p.TakesPart() })
 	var names []string
@@ -195,7 +199,8 @@ func describeStopped(view *roster.View) string {
 	return ": " + strings.Join(names, ", ")
 }
 
-// missingVoters returns the names of the voters that are not running, with a reason if the member itself is still active.
+// missingVoters returns the names of the voters that are not running, with a reason if the member
+// itself is still active.
 func missingVoters(view *roster.View) (names []string) {
 	for _, seat := range view.Seats {
 		if _, ok := view.Voter(seat.ID); ok {

@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// receipts remember the latest grant of each lease to a holder in another process. The holder's next request is then known
-// to be a renewal, which needs only the token and can share a request with others.
+// receipts remember the latest grant of each lease to a holder in another process. The holder's
+// next request is then known to be a renewal, which needs only the token and can share a request
+// with others.
 type receipts struct {
 	machine machine
 	timing  timing
@@ -61,8 +62,9 @@ func (r *receipts) remove(request wire.Request) {
 	}
 }
 
-// urgency lets only an on-schedule renewal wait to be batched. An early one may be holding up the start of the work, and a late
-// one has no time to spare. A TTL shorter than Config.TTL, which determines the batching delay, is urgent too.
+// urgency lets only an on-schedule renewal wait to be batched. An early one may be holding up the
+// start of the work, and a late one has no time to spare. A TTL shorter than Config.TTL, which
+// determines the batching delay, is urgent too.
 func (r *receipts) urgency(previous receipt) urgency {
 	age, interval := r.machine.since(previous.sent), previous.timing.renewal()
 	if age >= interval/2 && age <= interval*5/4 && previous.timing.ttl >= r.timing.ttl {
@@ -71,7 +73,8 @@ func (r *receipts) urgency(previous receipt) urgency {
 	return urgent
 }
 
-// renewOrAcquire renews a lease by its token while the holder's receipt is valid, and otherwise tries to acquire it.
+// renewOrAcquire renews a lease by its token while the holder's receipt is valid, and otherwise
+// tries to acquire it.
 func (g *Group) renewOrAcquire(ctx context.Context, r wire.Request) (answer, error) {
 	previous, isRenewal := g.receipts.find(r)
 	if !isRenewal || previous.timing.ttl != r.TTL || previous.group != g.roster.View().Group {

@@ -46,7 +46,8 @@ func TestAJobOutlastsDisksThatStall(t *testing.T) {
 	})
 }
 
-// The leader steps down a second or two after the cut. Until then it takes renewals, and must not answer them.
+// The leader steps down a second or two after the cut. Until then it takes renewals, and must not
+// answer them.
 func TestADeposedLeaderRenewsNothing(t *testing.T) {
 	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
@@ -214,7 +215,8 @@ func TestAReleaseWithoutTheSecretReportsAnEvictionThatIsLost(t *testing.T) {
 	})
 }
 
-// Each case meets the entry that renews all leases, which is the first write after the disks have become slow.
+// Each case meets the entry that renews all leases, which is the first write after the disks have
+// become slow.
 func TestOneStalledDiskAtACheckpointEndsNoJob(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

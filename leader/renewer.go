@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A renewer renews all the leases that this member holds through Lead in one request. It sends the next only after the answer, so
-// slow voters get fewer requests.
+// A renewer renews all the leases that this member holds through Lead in one request. It sends the
+// next only after the answer, so slow voters get fewer requests.
 type renewer struct {
 	client *client
 	added  chan struct{}

@@ -112,9 +112,9 @@ func (m *member) acquireRepeatedly(ctx context.Context, lease string, ttl *atomi
 	})
 }
 
-// raiseTTLAfterRollback lets a holder raise its TTL under a leader that was rolled back and upgraded
-// again. Then both fail, and a standby takes the lease. It reports whether the leader was the one
-// that was rolled back. The judge finds an overlap.
+// raiseTTLAfterRollback lets a holder raise its TTL under a leader that was rolled back and
+// upgraded again. Then both fail, and a standby takes the lease. It reports whether the leader was
+// the one that was rolled back. The judge finds an overlap.
 func (w *world) raiseTTLAfterRollback(raised time.Duration) bool {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()

@@ -10,11 +10,13 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// minSilence is how long a request must have gone unanswered for its cancellation to count as a route failure.
+// minSilence is how long a request must have gone unanswered for its cancellation to count as a
+// route failure.
 const minSilence = time.Second
 
-// A router carries requests to Raft's leader. After a failure it tries the other voters in turn, which forward them, so
-// that one broken path does not cut a member off from a majority. Each request takes only one route.
+// A router carries requests to Raft's leader. After a failure it tries the other voters in turn,
+// which forward them, so that one broken path does not cut a member off from a majority. Each
+// request takes only one route.
 type router struct {
 	ctx               context.Context // The end of ctx stops the probes.
 	direct, forwarded *selkie.Topic
@@ -49,7 +51,8 @@ func (r *router) exchange(ctx context.Context, leader roster.Peer, requests ...w
 	return replies, err
 }
 
-// choose returns the route to a leader. While that is a detour, it occasionally probes the direct path.
+// choose returns the route to a leader. While that is a detour, it occasionally probes the direct
+// path.
 func (r *router) choose(leader roster.Peer) route {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +83,8 @@ func (r *router) replace(old, next route) {
 	}
 }
 
-// after returns the route to try when one has failed. After the last voter, it wraps around to the direct route.
+// after returns the route to try when one has failed. After the last voter, it wraps around to the
+// direct route.
 func (r *router) after(failed route) route {
 	view, isNext := r.roster.View(), failed.isDirect()
 	for _, seat := range view.Seats {

@@ -21,10 +21,12 @@ const (
 type Status struct {
 	Voters  []Voter  // Voters are sorted by name.
 	Holders []Holder // Holders are sorted by lease.
-	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has detected another group.
+	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has
+	// detected another group.
 	GrantsIn time.Duration
-	// Tenures has the present holders and up to 64 former ones, oldest first. Raft's leader keeps them in memory, so the
-	// former ones are lost in an election. Tenures is empty if the leader reports no history.
+	// Tenures has the present holders and up to 64 former ones, oldest first. Raft's leader keeps
+	// them in memory, so the former ones are lost in an election. Tenures is empty if the leader
+	// reports no history.
 	Tenures []Tenure
 }
 
@@ -44,8 +46,8 @@ type Holder struct {
 	Token  uint64
 }
 
-// MemberOf returns the active member through which a holder has asked. It returns false if there is none, or if the holder
-// may belong to another member with the same name.
+// MemberOf returns the active member through which a holder has asked. It returns false if there is
+// none, or if the holder may belong to another member with the same name.
 func (g *Group) MemberOf(h Holder) (selkie.Member, bool) {
 	var candidates []selkie.Member
 	for m := range g.node.Members() {
@@ -63,12 +65,14 @@ func (g *Group) MemberOf(h Holder) (selkie.Member, bool) {
 	return candidates[0], true
 }
 
-// Status asks the voters who holds which lease. It is meant for display: only a [Lease] says whether work may be done. Calls
-// that overlap share a request. To find one holder often, use [Group.HolderOf].
+// Status asks the voters who holds which lease. It is meant for display: only a [Lease] says
+// whether work may be done. Calls that overlap share a request. To find one holder often, use
+// [Group.HolderOf].
 //
-// If no majority answers within two seconds, the holders are unknown. Status then returns the voters that this member
-// knows of, and an error that wraps [ErrUnavailable] and says who is missing. It pings them for up to
-// another second. If ctx leaves no time for that, a voter counts as reachable until gossip has declared it down.
+// If no majority answers within two seconds, the holders are unknown. Status then returns the
+// voters that this member knows of, and an error that wraps [ErrUnavailable] and says who is
+// missing. It pings them for up to another second. If ctx leaves no time for that, a voter counts
+// as reachable until gossip has declared it down.
 func (g *Group) Status(ctx context.Context) (Status, error) {
 	ctx, exit, err := g.enter(ctx)
 	if err != nil {
@@ -90,7 +94,8 @@ func (g *Group) Status(ctx context.Context) (Status, error) {
 	return status, nil
 }
 
-// holdersOf returns the holders in a status. It removes the secrets that a leader of release 0.4 has left in their names.
+// holdersOf returns the holders in a status. It removes the secrets that a leader of release 0.4
+// has left in their names.
 func holdersOf(status wire.Status) (holders []Holder) {
 	for _, h := range status.Holders {
 		h.Name = wire.WithoutSecret(h.Name)
@@ -103,7 +108,8 @@ func (g *Group) askStatus(ctx context.Context) (answer, error) {
 	return g.askStatusWith(ctx, wire.Request{Op: wire.OpStatus}, urgent)
 }
 
-// askStatusWith asks the leader for the status. It fails at once if this member does not expect a leader soon.
+// askStatusWith asks the leader for the status. It fails at once if this member does not expect a
+// leader soon.
 func (g *Group) askStatusWith(ctx context.Context, r wire.Request, u urgency) (answer, error) {
 	view := g.roster.View()
 	isHopeless := slices.ContainsFunc(g.Problems(), func(p selkie.Problem) bool { return p.Kind == ProblemNoMajority })
@@ -115,7 +121,8 @@ func (g *Group) askStatusWith(ctx context.Context, r wire.Request, u urgency) (a
 	return g.client.askThrough(ctx, g.client.statuses, r, u)
 }
 
-// ping finds out which voters are reachable. Gossip would also count members that it has not yet found to be down.
+// ping finds out which voters are reachable. Gossip would also count members that it has not yet
+// found to be down.
 func (g *Group) ping(ctx context.Context, voters []Voter) []Voter {
 	limited, cancel := context.WithTimeout(ctx, pingTime)
 	defer cancel()
@@ -147,7 +154,8 @@ type Stats struct {
 	Voter     bool // The member is a voter.
 	Leader    bool // The member is Raft's leader.
 
-	// The other fields are zero on a member without a directory, except that Dropped also counts its malformed notices.
+	// The other fields are zero on a member without a directory, except that Dropped also counts
+	// its malformed notices.
 	Term    uint64 // Term is Raft's term, which grows with each election.
 	Leases  int    // Leases counts the leases in this member's copy of the log.
 	Syncs   uint64 // Syncs counts the writes to the directory.

@@ -12,9 +12,11 @@ type Tenure struct {
 	Holder Holder
 	From   time.Time
 	Until  time.Time // Until is zero while the lease is held.
-	// BeganEarlier means that the lease was granted before Raft's leader was elected. From is then the time of the election.
+	// BeganEarlier means that the lease was granted before Raft's leader was elected. From is then
+	// the time of the election.
 	BeganEarlier bool
-	// Expired says that the lease ended without a release, because its holder failed or was evicted.
+	// Expired says that the lease ended without a release, because its holder failed or was
+	// evicted.
 	Expired bool
 }
 

@@ -12,13 +12,16 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// HolderOf returns the holder of a lease, or the zero Holder if the lease is free. It reads from memory, and asks the voters
-// only at first and after a failure, so call it for each request that you forward.
+// HolderOf returns the holder of a lease, or the zero Holder if the lease is free. It reads from
+// memory, and asks the voters only at first and after a failure, so call it for each request that
+// you forward.
 //
-// The answer is a hint. It follows a grant within a fraction of a second, but a member that is cut off names the old holder
-// for some seconds. Only a [Lease] and its token say whether work may be done.
+// The answer is a hint. It follows a grant within a fraction of a second, but a member that is cut
+// off names the old holder for some seconds. Only a [Lease] and its token say whether work may be
+// done.
 //
-// If the holder is unknown, the error wraps [ErrUnavailable] and says why. Finding that out takes up to two seconds.
+// If the holder is unknown, the error wraps [ErrUnavailable] and says why. Finding that out takes
+// up to two seconds.
 func (g *Group) HolderOf(ctx context.Context, name string) (Holder, error) {
 	if err := wire.CheckLease(name); err != nil {
 		return Holder{}, invalid(err)
@@ -27,14 +30,15 @@ func (g *Group) HolderOf(ctx context.Context, name string) (Holder, error) {
 	return findHolder(holders, name), err
 }
 
-// WatchHolders returns the holders of the named leases, or of all if no name is given: first the present ones, and then the whole
-// list again whenever it has changed. The list is sorted by lease and lacks the leases that are free. It is a hint, as the answer
-// of [Group.HolderOf] is. A slow consumer skips to the latest list.
+// WatchHolders returns the holders of the named leases, or of all if no name is given: first the
+// present ones, and then the whole list again whenever it has changed. The list is sorted by lease
+// and lacks the leases that are free. It is a hint, as the answer of [Group.HolderOf] is. A slow
+// consumer skips to the latest list.
 //
-// While the holders are unknown, the sequence yields an error instead, once for each reason, and then goes on. The error wraps
-// [ErrUnavailable] if there is no majority, and errors.ErrUnsupported while Raft's leader needs an upgrade. An election of less
-// than two seconds causes no error. The sequence ends with ctx, when the group is closed, and after an [ErrInvalid] for an
-// invalid name.
+// While the holders are unknown, the sequence yields an error instead, once for each reason, and
+// then goes on. The error wraps [ErrUnavailable] if there is no majority, and errors.ErrUnsupported
+// while Raft's leader needs an upgrade. An election of less than two seconds causes no error. The
+// sequence ends with ctx, when the group is closed, and after an [ErrInvalid] for an invalid name.
 //
 // The voters publish each change once, however many members watch.
 func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]Holder, error] {
@@ -75,7 +79,8 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 	}
 }
 
-// watchedHolders returns the holders of the named leases, or of all. It never polls a leader that publishes no changes.
+// watchedHolders returns the holders of the named leases, or of all. It never polls a leader that
+// publishes no changes.
 func (g *Group) watchedHolders(ctx context.Context, names []string) ([]Holder, error) {
 	if view := g.roster.View(); view.HasLeader() && view.Leader.Tag.Level < wire.LevelEviction {
 		return nil, tooOld(view.Leader, "publish the holders")
@@ -87,7 +92,8 @@ func (g *Group) watchedHolders(ctx context.Context, names []string) ([]Holder, e
 	return slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool { return !slices.Contains(names, h.Lease) }), err
 }
 
-// holders returns all holders from the mirror, or asks the leader if the mirror is behind. The caller must not change them.
+// holders returns all holders from the mirror, or asks the leader if the mirror is behind. The
+// caller must not change them.
 func (g *Group) holders(ctx context.Context, u urgency) ([]Holder, error) {
 	holders, isCurrent := g.mirror.advance(g.roster.View())
 	if isCurrent && g.open.Err() == nil {

@@ -36,7 +36,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// oldVoters start the voters of earlier releases. The map is empty unless ".ci/sim upgrades" has added their sources.
+// oldVoters start the voters of earlier releases. The map is empty unless ".ci/sim upgrades" has
+// added their sources.
 var oldVoters = map[string]func(voter.Config) (participant, error){}
 
 var abc = []string{"a", "b", "c"}
@@ -82,7 +83,8 @@ type member struct {
 	tasks sync.WaitGroup
 }
 
-// inWorld runs a test with members that have a directory and a list of voters, and have not started yet.
+// inWorld runs a test with members that have a directory and a list of voters, and have not started
+// yet.
 func inWorld(t *testing.T, size int, voters []string, test func(*testing.T, *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -100,7 +102,8 @@ func inWorld(t *testing.T, size int, voters []string, test func(*testing.T, *wor
 	})
 }
 
-// inGroup runs a test with members whose group has begun to grant leases. The first three are its voters.
+// inGroup runs a test with members whose group has begun to grant leases. The first three are its
+// voters.
 func inGroup(t *testing.T, size int, voters []string, test func(*testing.T, *world)) {
 	t.Helper()
 	inWorld(t, size, voters, func(t *testing.T, w *world) {
@@ -128,7 +131,8 @@ func (w *world) startAll() {
 	}
 }
 
-// open starts all members, founds the group if there is no list of voters, and waits until it grants leases.
+// open starts all members, founds the group if there is no list of voters, and waits until it
+// grants leases.
 func (w *world) open() {
 	w.t.Helper()
 	w.startAll()
@@ -177,7 +181,8 @@ func (w *world) follower() *member {
 	})]
 }
 
-// voters returns the names of the voters that the leader can reach, or the empty string if there is no majority.
+// voters returns the names of the voters that the leader can reach, or the empty string if there is
+// no majority.
 func (w *world) voters() string {
 	var names []string
 	if leader := w.leader(); leader != nil {
@@ -245,7 +250,8 @@ func (w *world) describe() string {
 	return text.String()
 }
 
-// hold makes one member the holder of the lease "job", and then lets all members stand for it, also after restarts.
+// hold makes one member the holder of the lease "job", and then lets all members stand for it, also
+// after restarts.
 func (w *world) hold(first *member) *tenure {
 	w.t.Helper()
 	first.contend("job")
@@ -260,7 +266,8 @@ func (w *world) hold(first *member) *tenure {
 	return w.judge.holder("job")
 }
 
-// keepWriting makes the voters write twice a second, because leases that are only renewed never touch a disk.
+// keepWriting makes the voters write twice a second, because leases that are only renewed never
+// touch a disk.
 func (w *world) keepWriting() {
 	m := w.named("d")
 	ctx, group := m.ctx, m.group
@@ -338,7 +345,8 @@ func (m *member) machine() machine {
 	return machine{now: now, wall: wall, disk: store.Disk{BeforeWrite: beforeWrite, NoSync: true}, horizon: m.world.horizon, newVoter: release}
 }
 
-// kill ends the process without a word. Its leases count until their deadlines, as if it were frozen.
+// kill ends the process without a word. Its leases count until their deadlines, as if it were
+// frozen.
 func (m *member) kill() {
 	if m.node == nil {
 		return

@@ -8,14 +8,14 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-// maxAliveWait is how long an entry of a list waits for other calls of NotifyAlive. The limit also ends a Join that
-// NotifyAlive itself has called.
+// maxAliveWait is how long an entry of a list waits for other calls of NotifyAlive. The limit also
+// ends a Join that NotifyAlive itself has called.
 const maxAliveWait = 10 * time.Second
 
 var errAliveBusy = errors.New("timeout waiting for other calls of NotifyAlive")
 
-// isWelcome asks the AliveDelegate, one call at a time. It returns an error if the context ends before its turn, or
-// if that takes longer than a timeout that is not 0.
+// isWelcome asks the AliveDelegate, one call at a time. It returns an error if the context ends
+// before its turn, or if that takes longer than a timeout that is not 0.
 func (m *Memberlist) isWelcome(ctx context.Context, member *mlwire.Member, timeout time.Duration) (bool, error) {
 	if m.config.Alive == nil {
 		return true, nil
@@ -33,8 +33,8 @@ func (m *Memberlist) isWelcome(ctx context.Context, member *mlwire.Member, timeo
 	return !m.ignores(member, m.config.Alive.NotifyAlive(nodeOf(member))), nil
 }
 
-// admitEntries returns the entries of a list that may be merged. After an error it asks the AliveDelegate no more,
-// and leaves out the entries that would need its consent.
+// admitEntries returns the entries of a list that may be merged. After an error it asks the
+// AliveDelegate no more, and leaves out the entries that would need its consent.
 func (m *Memberlist) admitEntries(entries []mlwire.Member) (admitted []*mlwire.Member, err error) {
 	for i := range entries {
 		e := &entries[i]

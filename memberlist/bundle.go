@@ -6,9 +6,9 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-// A bundle is a datagram of gossip that waits for its turn. The core gossips at its own pace, however slow the
-// transport is. So later gossip for the same member is added to the bundle, and news never waits behind many
-// datagrams that repeat each other.
+// A bundle is a datagram of gossip that waits for its turn. The core gossips at its own pace,
+// however slow the transport is. So later gossip for the same member is added to the bundle, and
+// news never waits behind many datagrams that repeat each other.
 type bundle struct {
 	compound mlwire.Compound
 	has      map[string]bool // its messages

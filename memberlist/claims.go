@@ -9,12 +9,13 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-// A process may claim the name of a member at another address. The member may have crashed, and nobody repeats the
-// claim when the name is free. So it is remembered until then. But it may also come from a namesake in another
-// cluster, which takes us for the last owner of our address. So unless a push/pull has listed the process, it is told
-// nothing before it was checked.
+// A process may claim the name of a member at another address. The member may have crashed, and
+// nobody repeats the claim when the name is free. So it is remembered until then. But it may also
+// come from a namesake in another cluster, which takes us for the last owner of our address. So
+// unless a push/pull has listed the process, it is told nothing before it was checked.
 
-// notePing takes the source of a ping for a claim, because originals pass no alive message with a conflict on.
+// notePing takes the source of a ping for a claim, because originals pass no alive message with a
+// conflict on.
 func (b *bridge) notePing(p *peer, ip net.IP, port uint16) {
 	if isNew := p.claim == nil || !isAt(p.claim, ip, port); isNew && !b.isForgotten(p) && isIP(ip) && b.config.IPAllowed(ip) == nil {
 		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: ip, Port: port})
@@ -34,7 +35,8 @@ func (b *bridge) noteClaim(p *peer, m *mlwire.Member) {
 	}
 }
 
-// awaitName lets a process that claims the name of a member that is gone have it, as soon as that is allowed.
+// awaitName lets a process that claims the name of a member that is gone have it, as soon as that
+// is allowed.
 func (b *bridge) awaitName(p *peer) {
 	if p.claim == nil || p.isClaimDue {
 		return
@@ -55,8 +57,8 @@ func (b *bridge) awaitName(p *peer) {
 	})
 }
 
-// lookSpacing is the mean time between the looks of two members at one claim. Each look costs the process all its
-// state, and the first that ends spares the others.
+// lookSpacing is the mean time between the looks of two members at one claim. Each look costs the
+// process all its state, and the first that ends spares the others.
 const lookSpacing = 20 * time.Millisecond
 
 func (m *Memberlist) verify(claim *mlwire.Member, last uint32) {
@@ -82,9 +84,9 @@ func (m *Memberlist) hasMember(other *mlwire.Member) (has bool) {
 // maxLooks is after how many looks a process that has not raised its incarnation is taken as it is.
 const maxLooks = 4
 
-// askClaimant returns the latest state of the process of a claim, and whether that is there, of our cluster and
-// no member yet. Its incarnation should be above the last one of its name, because originals still gossip the end
-// of that.
+// askClaimant returns the latest state of the process of a claim, and whether that is there, of our
+// cluster and no member yet. Its incarnation should be above the last one of its name, because
+// originals still gossip the end of that.
 func (m *Memberlist) askClaimant(claim *mlwire.Member, last uint32) (own mlwire.Member, isValid bool) {
 	to := target{Address: nodeOf(claim).FullAddress()}
 	accusation := mlwire.Message{Kind: mlwire.Suspect, Member: mlwire.Member{Name: claim.Name, Incarnation: last}, From: m.config.Name}
@@ -101,8 +103,8 @@ func (m *Memberlist) askClaimant(claim *mlwire.Member, last uint32) (own mlwire.
 	return own, false
 }
 
-// isAliveHereToo reports whether an entry of a list is alive, and is an active member of ours. If it is gone on one
-// side, the other cluster may have its name and address by now.
+// isAliveHereToo reports whether an entry of a list is alive, and is an active member of ours. If
+// it is gone on one side, the other cluster may have its name and address by now.
 func (b *bridge) isAliveHereToo(m mlwire.Member) bool {
 	return m.State == int(StateAlive) && b.remembers(m) && (m.Name == b.self.Name || b.peers.byName[m.Name].isActive())
 }
@@ -129,7 +131,8 @@ func (m *Memberlist) claimName(list []mlwire.Member) {
 // maxTold is how many members are told of a claim directly.
 const maxTold = 64
 
-// tellEach sends members what originals do not pass on. It writes one datagram at a time, so that probes find room.
+// tellEach sends members what originals do not pass on. It writes one datagram at a time, so that
+// probes find room.
 func (m *Memberlist) tellEach(message func(to target) []byte) {
 	for _, to := range m.nextInTurn(maxTold) {
 		if content := message(to); m.ctx.Err() == nil {

@@ -118,8 +118,8 @@ func TestPingOfAMovedMemberIsAClaim(t *testing.T) {
 	}
 }
 
-// A moved member gets no gossip before it has its name. But gossip may come from a namesake in another cluster,
-// whose suspicion of the last owner of our address we must not refute.
+// A moved member gets no gossip before it has its name. But gossip may come from a namesake in
+// another cluster, whose suspicion of the last owner of our address we must not refute.
 func TestAckForAClaimantRefutesOnlyIfItHasJoined(t *testing.T) {
 	for _, hasJoined := range []bool{true, false} {
 		r, moved := newRig(t), member("b", 1)
@@ -205,8 +205,8 @@ func TestFewMembersReadTheListOfAMovedOne(t *testing.T) {
 	})
 }
 
-// Two clusters may have the same names, as two StatefulSets do. One member of ours gets the address of its namesake,
-// for which the other cluster still looks.
+// Two clusters may have the same names, as two StatefulSets do. One member of ours gets the address
+// of its namesake, for which the other cluster still looks.
 func TestPingsOfANamesakeMergeNoClusters(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		theirs := w.cluster(4)

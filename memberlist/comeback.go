@@ -8,9 +8,10 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A member that has been gone for GossipToTheDeadTime may return at any incarnation, because each process begins
-// at 1. But a member that was cut off has such an alive message too, from before the end. Only the process itself
-// can tell the two apart, so it is challenged, and returns with its ack or its refutation.
+// A member that has been gone for GossipToTheDeadTime may return at any incarnation, because each
+// process begins at 1. But a member that was cut off has such an alive message too, from before the
+// end. Only the process itself can tell the two apart, so it is challenged, and returns with its
+// ack or its refutation.
 
 // A comeback is an alive message that waits for the answer of its member.
 type comeback struct {
@@ -19,10 +20,12 @@ type comeback struct {
 	over  chan struct{} // closed when the member has returned or said goodbye
 }
 
-// comebackTime is for how long an answer counts. A later one may come from a process that has not joined us.
+// comebackTime is for how long an answer counts. A later one may come from a process that has not
+// joined us.
 const comebackTime = 10 * time.Second
 
-// answerWait returns how long a push/pull waits for the answers. The challenge is repeated after half of that.
+// answerWait returns how long a push/pull waits for the answers. The challenge is repeated after
+// half of that.
 func (c *Config) answerWait() time.Duration {
 	return clamp(c.ProbeTimeout, 10*time.Millisecond, time.Second)
 }
@@ -71,8 +74,8 @@ func (p *peer) endComeback() {
 	}
 }
 
-// awaitComebacks gives the members of a list that were challenged time to answer, so that those that run are
-// known when Join returns and before MergeRemoteState is called.
+// awaitComebacks gives the members of a list that were challenged time to answer, so that those
+// that run are known when Join returns and before MergeRemoteState is called.
 func (m *Memberlist) awaitComebacks(list []mlwire.Member) {
 	var open []<-chan struct{}
 	m.step(func() {

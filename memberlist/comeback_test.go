@@ -81,7 +81,8 @@ func TestRestartedMemberWithoutUDPAnswersOverTCP(t *testing.T) {
 	})
 }
 
-// An original acks before it handles the accusation, so its refutation only comes with its next round of gossip.
+// An original acks before it handles the accusation, so its refutation only comes with its next
+// round of gossip.
 func TestAckWithoutARefutationBringsAMemberBackUnlessItIsLate(t *testing.T) {
 	for delay, want := range map[time.Duration][]string{0: {"join b"}, time.Minute: nil} {
 		r := rigAfterLeave(t, time.Minute)

@@ -10,8 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A push/pull names no receiver, and another cluster may have taken over an address. So those that no program
-// has asked for first make sure of their partner.
+// A push/pull names no receiver, and another cluster may have taken over an address. So those that
+// no program has asked for first make sure of their partner.
 
 var (
 	errStranger = errors.New("all of its other members are strangers")
@@ -51,8 +51,8 @@ func (m *Memberlist) logPushPull(with Address, err error) {
 	}
 }
 
-// aloneTime is for how long a lost member has to be alone before it is joined. A process that has just started
-// may be about to join another cluster.
+// aloneTime is for how long a lost member has to be alone before it is joined. A process that has
+// just started may be about to join another cluster.
 const aloneTime = 5 * time.Second
 
 // pause waits for some time, or until Shutdown.
@@ -93,8 +93,8 @@ func (m *Memberlist) isActive(name string) bool {
 	return state.Active()
 }
 
-// declines reports whether a push/pull is the examination that precedes healing, and this member wants to stay
-// alone. It then answers with an empty list.
+// declines reports whether a push/pull is the examination that precedes healing, and this member
+// wants to stay alone. It then answers with an empty list.
 func (m *Memberlist) declines(request *mlwire.Message) (declines bool) {
 	if m.config.DisableHealing && len(request.Members) == 0 {
 		m.step(func() { declines = m.bridge.core.NumActive() == 0 })
@@ -105,14 +105,15 @@ func (m *Memberlist) declines(request *mlwire.Message) (declines bool) {
 // restartTime is less than a process needs to end and start again.
 const restartTime = 100 * time.Millisecond
 
-// missesUs reports whether a member that is gone has just pinged us by name. Then it is no new process.
+// missesUs reports whether a member that is gone has just pinged us by name. Then it is no new
+// process.
 func (b *bridge) missesUs(name string) bool {
 	p, _ := b.find(name)
 	return p != nil && p.pingedUs != 0 && b.out.Now().Sub(p.pingedUs) < restartTime
 }
 
-// examine reads the list of a member, and tells nothing. It returns the member's own entry, and an error unless the
-// member is alone, or another entry vouches for it. That is asked under the lock.
+// examine reads the list of a member, and tells nothing. It returns the member's own entry, and an
+// error unless the member is alone, or another entry vouches for it. That is asked under the lock.
 func (m *Memberlist) examine(to Address, vouches func(mlwire.Member) bool) (own mlwire.Member, isAlone bool, err error) {
 	theirs, err := m.network.exchange(m.ctx, to, m.config.TCPTimeout, func() *mlwire.Message { return &mlwire.Message{Kind: mlwire.PushPull} })
 	if err != nil {
@@ -139,9 +140,9 @@ func (m *Memberlist) examine(to Address, vouches func(mlwire.Member) bool) (own 
 	return own, false, err
 }
 
-// isAckOfTheDead reports whether a message answers a ping for a member that has been dead for a while, and of which
-// our cluster has no news. A process of another cluster may have its name, so its gossip must not bring
-// members before it was examined.
+// isAckOfTheDead reports whether a message answers a ping for a member that has been dead for a
+// while, and of which our cluster has no news. A process of another cluster may have its name, so
+// its gossip must not bring members before it was examined.
 func (b *bridge) isAckOfTheDead(m mlwire.Message) bool {
 	if m.Kind != mlwire.Ack {
 		return false
@@ -150,8 +151,8 @@ func (b *bridge) isAckOfTheDead(m mlwire.Message) bool {
 	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(max(p.since, p.doubted)) > b.config.ProbeInterval
 }
 
-// keepRefutation remembers an alive message from such an ack, if it would bring a dead member back. An original
-// refutes only once, and may be about to join us with a list from before.
+// keepRefutation remembers an alive message from such an ack, if it would bring a dead member back.
+// An original refutes only once, and may be about to join us with a list from before.
 func (b *bridge) keepRefutation(m *mlwire.Member) {
 	if p, state := b.find(m.Name); state == swim.Down && p.isAt(m.Addr, m.Port) && m.Incarnation > p.Incarnation {
 		p.refutedAt = m.Incarnation
@@ -178,8 +179,9 @@ func (b *bridge) remembers(m mlwire.Member) bool {
 
 func (m *Memberlist) rejoin(to target) { m.repairs.try(func() { m.heal(to.Address, true) }) }
 
-// repair reads the list of a member that has answered, unless its refutation arrives by itself. The core gives its
-// verdict a quarter of a round trip after the last notice, so the wait leaves half of that time for the push/pull.
+// repair reads the list of a member that has answered, unless its refutation arrives by itself. The
+// core gives its verdict a quarter of a round trip after the last notice, so the wait leaves half
+// of that time for the push/pull.
 func (m *Memberlist) repair(to target) {
 	m.repairs.try(func() {
 		m.pause(m.config.protocol().RoundTrip / 8)
@@ -199,8 +201,8 @@ func (c *Config) catchUpTime() time.Duration {
 	return 5 * min(c.GossipInterval, time.Second/5)
 }
 
-// joined notes that a push/pull of a join has ended. It is news unless the other member knew us before. If delegates
-// have held up its list for some time, we have missed the gossip since.
+// joined notes that a push/pull of a join has ended. It is news unless the other member knew us
+// before. If delegates have held up its list for some time, we have missed the gossip since.
 func (b *bridge) joined(wasKnown bool, age time.Duration) {
 	if b.self.began, b.hasCaughtUp = b.out.Now(), false; !wasKnown {
 		b.announce()
@@ -210,8 +212,8 @@ func (b *bridge) joined(wasKnown bool, age time.Duration) {
 	}
 }
 
-// catchUpSoon brings a push/pull forward if we have just joined. Others may have taken the end of the last
-// process for ours, and have sent us no gossip since.
+// catchUpSoon brings a push/pull forward if we have just joined. Others may have taken the end of
+// the last process for ours, and have sent us no gossip since.
 func (b *bridge) catchUpSoon() {
 	if b.isCatchUpDue || !b.hasJustJoined() || b.config.PushPullInterval <= 0 {
 		return

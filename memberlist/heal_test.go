@@ -190,8 +190,8 @@ func TestPingOfTheLastProcessSparesTheNextOneNoWait(t *testing.T) {
 	})
 }
 
-// Serf takes a member for failed if a push/pull overtakes its intent to leave, and in a rollout one leaves just
-// after another has joined.
+// Serf takes a member for failed if a push/pull overtakes its intent to leave, and in a rollout one
+// leaves just after another has joined.
 func TestCatchingUpExchangesMembersOnly(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var merges atomic.Int64

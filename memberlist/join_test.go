@@ -8,7 +8,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// Gossip names no receiver, so all that is needless may reach a stranger at the address of a crashed member.
+// Gossip names no receiver, so all that is needless may reach a stranger at the address of a
+// crashed member.
 func TestRepeatedJoinCausesNoGossip(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		all := w.cluster(3, func(m *machine) { m.conf.PushPullInterval = 0 })
@@ -26,7 +27,8 @@ type slowMerge struct{}
 
 func (slowMerge) NotifyMerge([]*Node) error { time.Sleep(2 * time.Second); return nil }
 
-// Each member first knows only the seed, and the seed spends its gossip about the first before it knows the last.
+// Each member first knows only the seed, and the seed spends its gossip about the first before it
+// knows the last.
 func TestMembersThatJoinTogetherMeetBeforeThePeriodicPushPull(t *testing.T) {
 	long.Only(t)
 	incomplete := 0

@@ -10,16 +10,17 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Leave tells the cluster that this member leaves. It returns when IndirectChecks members have acked
-// that, or after four rounds of gossip, but not before the transport has taken a goodbye or nobody is left
-// to tell. If a timeout that is not 0 ends before, it returns an error, unless a goodbye was written and two rounds
-// are over, or as many were written as by hashicorp/memberlist before it returns. With 0 it returns one if all
-// writes fail.
+// Leave tells the cluster that this member leaves. It returns when IndirectChecks members have
+// acked that, or after four rounds of gossip, but not before the transport has taken a goodbye or
+// nobody is left to tell. If a timeout that is not 0 ends before, it returns an error, unless a
+// goodbye was written and two rounds are over, or as many were written as by hashicorp/memberlist
+// before it returns. With 0 it returns one if all writes fail.
 //
-// Within the timeout it then sends the broadcasts that wait, in as many rounds as one broadcast needs. It gives
-// that up if the delegates take a second for a round.
+// Within the timeout it then sends the broadcasts that wait, in as many rounds as one broadcast
+// needs. It gives that up if the delegates take a second for a round.
 //
-// Until Shutdown the member still answers, merges updates and sends broadcasts. Leave may be called again.
+// Until Shutdown the member still answers, merges updates and sends broadcasts. Leave may be called
+// again.
 func (m *Memberlist) Leave(timeout time.Duration) error {
 	ctx, cancel := m.within(timeout, "leave")
 	defer cancel()
@@ -73,8 +74,9 @@ func (m *Memberlist) awaitGoodbye(ctx context.Context, mayRepeat bool) error {
 	}
 }
 
-// finishGoodbyes waits until a slow transport has taken enough goodbyes, since the first may have gone to a dead
-// member. Their receivers were chosen among some others. If these leave too, or will not gossip, it then tells more.
+// finishGoodbyes waits until a slow transport has taken enough goodbyes, since the first may have
+// gone to a dead member. Their receivers were chosen among some others. If these leave too, or will
+// not gossip, it then tells more.
 func (m *Memberlist) finishGoodbyes(ctx context.Context, others int) {
 	if m.NumMembers() == 0 {
 		return
@@ -96,8 +98,8 @@ func (m *Memberlist) sayGoodbye(others []target) {
 	})
 }
 
-// goodbyes returns ours, and those of the members that have left since. An original may have spent its own on the
-// acks for our pings.
+// goodbyes returns ours, and those of the members that have left since. An original may have spent
+// its own on the acks for our pings.
 func (b *bridge) goodbyes() []byte {
 	all := mlwire.Compound{Room: b.config.room()}
 	all.Add(b.self.goodbye())

@@ -15,7 +15,8 @@ const (
 	minPace    = 16 << 10
 )
 
-// A lobby bounds the incoming streams. When it is full, the one that is stuck the longest has to go.
+// A lobby bounds the incoming streams. When it is full, the one that is stuck the longest has to
+// go.
 type lobby struct {
 	log   *logger
 	freed chan struct{} // with room for one signal

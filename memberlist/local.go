@@ -5,9 +5,10 @@ import (
 	"sync"
 )
 
-// A localNode is the one node that the program gets for this member. Its Meta is shared in both directions: the
-// program may write it at any time, and UpdateNode stores the result of NodeMeta there. The program takes no lock,
-// so Meta is read only when it is about to be announced, and it is never written while a delegate has the node.
+// A localNode is the one node that the program gets for this member. Its Meta is shared in both
+// directions: the program may write it at any time, and UpdateNode stores the result of NodeMeta
+// there. The program takes no lock, so Meta is read only when it is about to be announced, and it
+// is never written while a delegate has the node.
 type localNode struct {
 	node *Node
 
@@ -19,8 +20,8 @@ type localNode struct {
 
 func newLocalNode(n *Node) *localNode { return &localNode{node: n, seen: bytes.Clone(n.Meta)} }
 
-// load returns the metadata, and whether the program has changed it since the last load or store. The caller must
-// not modify the result.
+// load returns the metadata, and whether the program has changed it since the last load or store.
+// The caller must not modify the result.
 func (l *localNode) load() (meta []byte, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,7 +20,8 @@ func watchForSink() func() bool {
 // metricKey returns the full name of a metric.
 func metricKey(name ...string) []string { return append([]string{"memberlist"}, name...) }
 
-// count adds to a counter. Like the functions below it clips the labels, because go-metrics appends to them.
+// count adds to a counter. Like the functions below it clips the labels, because go-metrics appends
+// to them.
 func count(labels []metricLabel, n int, name ...string) {
 	if hasSink() {
 		incrCounter(metricKey(name...), float32(n), slices.Clip(labels))

@@ -4,7 +4,8 @@ package memberlist
 
 import "github.com/armon/go-metrics"
 
-// A metricLabel is a Label of armon/go-metrics, which gets the metrics with the build tag armonmetrics.
+// A metricLabel is a Label of armon/go-metrics, which gets the metrics with the build tag
+// armonmetrics.
 type metricLabel = metrics.Label
 
 var (

@@ -4,7 +4,8 @@ package memberlist
 
 import "github.com/hashicorp/go-metrics"
 
-// A metricLabel is a Label of hashicorp/go-metrics, which gets the metrics without the build tag armonmetrics.
+// A metricLabel is a Label of hashicorp/go-metrics, which gets the metrics without the build tag
+// armonmetrics.
 type metricLabel = metrics.Label
 
 var (

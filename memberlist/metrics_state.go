@@ -6,8 +6,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// readings are what the metrics last said of the core. It has no notifications for probes that begin or
-// succeed, nor for its health, so the bridge compares after each input.
+// readings are what the metrics last said of the core. It has no notifications for probes that
+// begin or succeed, nor for its health, so the bridge compares after each input.
 type readings struct {
 	probes     uint64    // how many have begun
 	probeBegan time.Time // zero unless one waits for its result
@@ -19,7 +19,8 @@ type readings struct {
 // A census counts members by their [NodeStateType].
 type census [StateLeft + 1]int
 
-// observe reports what an input of the core has changed. The outbox and the settings are still those of the input.
+// observe reports what an input of the core has changed. The outbox and the settings are still
+// those of the input.
 func (b *bridge) observe() {
 	s, last := b.core.Stats(), &b.readings
 	b.observeProbe(s.Probes, s.Health)
@@ -67,7 +68,8 @@ func isTimeout(n *swim.Notification[identity]) bool {
 	return isVerdict && !n.Cause.Gossiped && n.Cause.Proof == swim.ProofSilent && n.Cause.Accuser != identity{}
 }
 
-// countGone counts the members that are dead or left, and not yet forgotten. It looks at every member.
+// countGone counts the members that are dead or left, and not yet forgotten. It looks at every
+// member.
 func (b *bridge) countGone() {
 	c := &b.readings.reported
 	*c = census{}
@@ -87,7 +89,8 @@ func (b *bridge) reportInstances() {
 	}
 }
 
-// reportState reports the gauges, also if they have not changed: sinks forget them, and the dead stop counting.
+// reportState reports the gauges, also if they have not changed: sinks forget them, and the dead
+// stop counting.
 func (b *bridge) reportState() {
 	b.observe()
 	b.countGone()

@@ -15,7 +15,8 @@ import (
 	"github.com/hashicorp/go-metrics"
 )
 
-// A sink keeps the values of the metrics that have the label of its option, by type, name and other labels.
+// A sink keeps the values of the metrics that have the label of its option, by type, name and other
+// labels.
 type sink struct {
 	metrics.BlackholeSink
 	mu     sync.Mutex

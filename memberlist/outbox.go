@@ -12,9 +12,9 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-// An outbox writes datagrams without blocking, though the transport of a program may open a connection for
-// each. Probes are written at once. Gossip and broadcasts take turns, as in the original: if the transport
-// does one thing at a time, a probe finds only one of them ahead.
+// An outbox writes datagrams without blocking, though the transport of a program may open a
+// connection for each. Probes are written at once. Gossip and broadcasts take turns, as in the
+// original: if the transport does one thing at a time, a probe finds only one of them ahead.
 type outbox struct {
 	network *network
 	turns   worker
@@ -58,8 +58,8 @@ func isProbe(m mlwire.Message) bool {
 	return m.Kind == mlwire.Ping || m.Kind == mlwire.IndirectPing || m.Kind == mlwire.Ack || m.Kind == mlwire.Nack
 }
 
-// send sends a message or compound of the protocol. It calls done once with the result, perhaps before it
-// returns. Failures are logged.
+// send sends a message or compound of the protocol. It calls done once with the result, perhaps
+// before it returns. Failures are logged.
 func (o *outbox) send(ctx context.Context, to target, content []byte, done func(error)) {
 	if o.writeNow(to, content, done) {
 		return
@@ -78,7 +78,8 @@ func (o *outbox) send(ctx context.Context, to target, content []byte, done func(
 	}
 }
 
-// broadcast sends a content that is combined with no other, and returns after its turn. It keeps the content.
+// broadcast sends a content that is combined with no other, and returns after its turn. It keeps
+// the content.
 func (o *outbox) broadcast(ctx context.Context, to target, content []byte) {
 	if ignore := func(error) {}; !o.writeNow(to, content, ignore) {
 		o.queue(ctx, broadcastTraffic, to, func() []byte { return content }, ignore)
@@ -113,8 +114,9 @@ func (o *outbox) writeNow(to target, content []byte, done func(error)) bool {
 	return true
 }
 
-// queue takes a content in its turn, and writes it. The turn ends after ProbeTimeout, or at once if an earlier
-// write to the address is overdue, so that a dead member does not stop the gossip to others.
+// queue takes a content in its turn, and writes it. The turn ends after ProbeTimeout, or at once if
+// an earlier write to the address is overdue, so that a dead member does not stop the gossip to
+// others.
 func (o *outbox) queue(ctx context.Context, kind traffic, to target, take func() []byte, done func(error)) {
 	refuse := func() {
 		take()
@@ -144,8 +146,9 @@ func (o *outbox) queue(ctx context.Context, kind traffic, to target, take func()
 	}
 }
 
-// postpone calls resume when a lane is empty, and reports false if too many wait for that. Gossip waits here,
-// where it can be combined, and not in the transport, where it would be ahead of probes.
+// postpone calls resume when a lane is empty, and reports false if too many wait for that. Gossip
+// waits here, where it can be combined, and not in the transport, where it would be ahead of
+// probes.
 func (o *outbox) postpone(l lane, resume func()) bool {
 	o.mu.Lock()
 	isEmpty, hasRoom := o.writing[l] == 0, len(o.postponed[l]) < maxInLane

@@ -139,7 +139,8 @@ func TestNewsDoesNotWaitBehindOlderGossip(t *testing.T) {
 	})
 }
 
-// oneAtATime is the option of a transport whose writes wait for each other. It counts those that wait.
+// oneAtATime is the option of a transport whose writes wait for each other. It counts those that
+// wait.
 func oneAtATime(cost *atomic.Int64, waiting *atomic.Int64) func(*machine) {
 	busy := make(chan struct{}, 1)
 	return gated(func(string) error {
@@ -185,7 +186,8 @@ func TestGossipIsMadeAsFastAsItIsWritten(t *testing.T) {
 	})
 }
 
-// The ack comes just after others were asked, so each probe could take more writes than the transport manages.
+// The ack comes just after others were asked, so each probe could take more writes than the
+// transport manages.
 func TestRepeatedPingsDoNotCongestASlowTransport(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var cost, waiting atomic.Int64

@@ -7,9 +7,10 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A pacer leaves out the pings that would do harm. The core sends more than an original: it repeats them against
-// loss, and adds them to suspicions and goodbyes. But each costs two writes, and an original handles nothing else
-// while it answers. So where a member or a transport is slow, they would only make late acks later still.
+// A pacer leaves out the pings that would do harm. The core sends more than an original: it repeats
+// them against loss, and adds them to suspicions and goodbyes. But each costs two writes, and an
+// original handles nothing else while it answers. So where a member or a transport is slow, they
+// would only make late acks later still.
 type pacer struct {
 	host   host
 	pings  *pings
@@ -20,8 +21,8 @@ type pacer struct {
 	round             time.Duration // of gossip; 0 if there is none
 }
 
-// isFutile reports whether a packet repeats a request while the transport is busy, or belongs to an indirect ping
-// that cannot be back in time.
+// isFutile reports whether a packet repeats a request while the transport is busy, or belongs to an
+// indirect ping that cannot be back in time.
 func (p *pacer) isFutile(h *header) bool {
 	isIndirect := h.Message == swim.MessagePingReq || h.Message == swim.MessageIndirectPing || h.Message == swim.MessageNack
 	if !isIndirect && h.Message != swim.MessagePing {
@@ -44,7 +45,8 @@ func (p *pacer) allowNotice(to *peer) bool {
 	return true
 }
 
-// isSlow reports whether a ping to a member and its ack take a noticeable part of a probe, or longer than gossip.
+// isSlow reports whether a ping to a member and its ack take a noticeable part of a probe, or
+// longer than gossip.
 func (p *pacer) isSlow(to *peer) bool {
 	_, took := p.host.probing()
 	return to.lag > min(p.roundTrip/2, cmp.Or(p.round, p.period)) || 2*took > p.roundTrip/8
@@ -53,7 +55,8 @@ func (p *pacer) isSlow(to *peer) bool {
 // slowPeriods is for how many probe intervals a slow ack counts.
 const slowPeriods = 10
 
-// noteLag makes the core probe as an original does, without neighbours and witnesses, while acks are slow.
+// noteLag makes the core probe as an original does, without neighbours and witnesses, while acks
+// are slow.
 func (b *bridge) noteLag(lag time.Duration) {
 	if lag <= b.core.Config().RoundTrip/2 {
 		return

@@ -46,8 +46,8 @@ func (m *Memberlist) selectNodes() (s selection) {
 	return s
 }
 
-// draw returns up to n other members of a selection that are in a fit state now, none twice. Only their
-// names count, so a delegate cannot direct traffic to an address of its own.
+// draw returns up to n other members of a selection that are in a fit state now, none twice. Only
+// their names count, so a delegate cannot direct traffic to an address of its own.
 func (b *bridge) draw(s selection, n int, isFit func(swim.State) bool) (drawn []*peer) {
 	add := func(node *NodeState) {
 		if node == nil {
@@ -113,8 +113,9 @@ func (m *Memberlist) pushPullRound(pushPull func(Address) error) {
 	all.Wait()
 }
 
-// steerGossip lets the NodeSelectionDelegate, if there is one, choose who gets updates. The core decides on
-// a round under the lock, so a worker asks the delegate. Rounds that come meanwhile become one.
+// steerGossip lets the NodeSelectionDelegate, if there is one, choose who gets updates. The core
+// decides on a round under the lock, so a worker asks the delegate. Rounds that come meanwhile
+// become one.
 func (m *Memberlist) steerGossip() {
 	if m.config.NodeSelection == nil {
 		return

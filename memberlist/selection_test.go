@@ -58,8 +58,8 @@ func countSent(t *testing.T, wire *tap, all []*machine) map[string]map[string]in
 	return counts
 }
 
-// busyMinutes lets a member with a broadcast for everybody change its metadata for two minutes in a cluster
-// of eight, and returns its traffic.
+// busyMinutes lets a member with a broadcast for everybody change its metadata for two minutes in a
+// cluster of eight, and returns its traffic.
 func busyMinutes(t *testing.T, options ...func(*machine)) (counts map[string]map[string]int) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var wire tap

@@ -20,10 +20,11 @@ var (
 	errUpdateAfterLeave = errors.New("no update is broadcast by a member that has left")
 )
 
-// UpdateNode asks [Delegate.NodeMeta] again, and returns when the result was gossiped and the transport has taken
-// that, or nobody is there to tell. After a timeout that is not 0 it returns an error, and gossip goes on. While all
-// writes fail it tries again, with a timeout of 0 once. If a later call replaces the update, the timeout is an error
-// only if a write has failed. A goodbye replaces it too, and after one an update is an error.
+// UpdateNode asks [Delegate.NodeMeta] again, and returns when the result was gossiped and the
+// transport has taken that, or nobody is there to tell. After a timeout that is not 0 it returns an
+// error, and gossip goes on. While all writes fail it tries again, with a timeout of 0 once. If a
+// later call replaces the update, the timeout is an error only if a write has failed. A goodbye
+// replaces it too, and after one an update is an error.
 //
 // Without a Delegate it announces the Meta of [Memberlist.LocalNode].
 func (m *Memberlist) UpdateNode(timeout time.Duration) error {
@@ -56,7 +57,8 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	return nil
 }
 
-// renewMeta asks the delegate and gossips the result. The call follows the writes until the context ends.
+// renewMeta asks the delegate and gossips the result. The call follows the writes until the context
+// ends.
 func (m *Memberlist) renewMeta(ctx context.Context, call *updateCall) error {
 	if !m.step(func() { m.metas.asked++; call.number = m.metas.asked }) {
 		return errShutDown
@@ -93,7 +95,8 @@ func (m *Memberlist) currentMeta() []byte {
 
 func (m *Memberlist) unfollow(call *updateCall) { m.step(func() { delete(m.updating, call.writes) }) }
 
-// awaitUpdate returns nil when the update was gossiped and one datagram with it was written, or none is needed.
+// awaitUpdate returns nil when the update was gossiped and one datagram with it was written, or
+// none is needed.
 func (m *Memberlist) awaitUpdate(ctx context.Context, call *updateCall, mayRepeat bool) error {
 	if call.told != nil {
 		if err := await(ctx, call.told); err != nil {
@@ -130,8 +133,9 @@ func (m *Memberlist) awaitUpdate(ctx context.Context, call *updateCall, mayRepea
 	}
 }
 
-// hurry sends our alive message to as many members as it has transmissions, unless the transport is the reason that
-// any are left. Those that were spent count again, since their receivers may be drawn again.
+// hurry sends our alive message to as many members as it has transmissions, unless the transport is
+// the reason that any are left. Those that were spent count again, since their receivers may be
+// drawn again.
 func (m *Memberlist) hurry() {
 	s := m.selectNodes()
 	m.step(func() {

@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has what the bridge adds to the verdicts of the core, so that none comes much later than that of an
-// original.
+// This file has what the bridge adds to the verdicts of the core, so that none comes much later
+// than that of an original.
 
 // A task is something that the bridge does at a time. Each peer has at most one of each kind.
 type task struct {
@@ -43,8 +43,9 @@ func (b *bridge) runTasks() {
 	}
 }
 
-// fitSettings lets suspicions wait for confirmations only if enough members could give them all. It turns the
-// rounds of gossip off while they are held, and neighbours and witnesses while acks are slow.
+// fitSettings lets suspicions wait for confirmations only if enough members could give them all. It
+// turns the rounds of gossip off while they are held, and neighbours and witnesses while acks are
+// slow.
 func (b *bridge) fitSettings() {
 	cfg := b.config.protocol()
 	if b.core.NumActive()-1 < b.config.SuspicionMult-2 {
@@ -61,8 +62,8 @@ func (b *bridge) fitSettings() {
 	}
 }
 
-// The member of a dead message is asked to refute after each deadStep. It is dead at the last of deadSteps,
-// unless it has answered or the core has decided before.
+// The member of a dead message is asked to refute after each deadStep. It is dead at the last of
+// deadSteps, unless it has answered or the core has decided before.
 const (
 	deadStep  = 5 * time.Second
 	deadSteps = 3
@@ -93,8 +94,8 @@ func (b *bridge) judge(p *peer) {
 	}
 }
 
-// condemn makes a member dead. The core takes no verdict of others about an active member, so it is told that
-// this life has left, and that the next one is down.
+// condemn makes a member dead. The core takes no verdict of others about an active member, so it is
+// told that this life has left, and that the next one is down.
 func (b *bridge) condemn(p *peer) {
 	_ = b.core.Apply(slices.Values([]update{p.record(swim.Left)}), false, b.out) // it is known
 	for i := range b.out.Notifications {
@@ -114,11 +115,13 @@ func (b *bridge) challenge(p *peer) {
 	b.host.send(p.target, notice.Append(nil))
 }
 
-// newMemberTime is for how long after we have learnt of a member its goodbye may be that of an earlier process.
+// newMemberTime is for how long after we have learnt of a member its goodbye may be that of an
+// earlier process.
 const newMemberTime = 10 * time.Second
 
-// doubtDeparture challenges a member that is gone, although a process of that name seems to run. Each process
-// begins at incarnation 1, so the end of the last one hides the next, which gets no gossip and cannot refute.
+// doubtDeparture challenges a member that is gone, although a process of that name seems to run.
+// Each process begins at incarnation 1, so the end of the last one hides the next, which gets no
+// gossip and cannot refute.
 func (b *bridge) doubtDeparture(p *peer) {
 	if now := b.out.Now(); b.self.isActive() && (p.doubted == 0 || now.Sub(p.doubted) > time.Second) {
 		p.doubted = now

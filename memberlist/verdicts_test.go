@@ -177,7 +177,8 @@ func TestFirewallThatRejectsForAMomentKillsNobody(t *testing.T) {
 	}
 }
 
-// A lateRejecting is a transport whose streams open while the other machine is silent, and fail at their first write.
+// A lateRejecting is a transport whose streams open while the other machine is silent, and fail at
+// their first write.
 type lateRejecting struct{ *link }
 
 type rejectedConn struct{ net.Conn }
@@ -205,8 +206,9 @@ func TestRefusalOnAnOpenStreamKillsNobody(t *testing.T) {
 	})
 }
 
-// An original refutes a suspicion only once. If that was lost, its answer to the last notice has no refutation,
-// and only its list can save it. The verdict follows that notice by a quarter of a round trip.
+// An original refutes a suspicion only once. If that was lost, its answer to the last notice has no
+// refutation, and only its list can save it. The verdict follows that notice by a quarter of a
+// round trip.
 func TestLostRefutationIsFetchedBeforeTheVerdict(t *testing.T) {
 	for name, option := range map[string]func(*machine){"LAN": func(*machine) {}, "TCP": overTCP} {
 		t.Run(name, func(t *testing.T) {

@@ -33,8 +33,8 @@ func (t *throttle) allows(subject string) bool {
 	return true
 }
 
-// missesUDP follows a ping that was answered over a stream. It reports whether datagrams seem blocked: one may get
-// lost or be late, so that takes two probes in a row.
+// missesUDP follows a ping that was answered over a stream. It reports whether datagrams seem
+// blocked: one may get lost or be late, so that takes two probes in a row.
 func (b *bridge) missesUDP(id identity) bool {
 	p := b.peers.byName[id.name]
 	if p == nil || !b.pings.awaitsAck(id) {

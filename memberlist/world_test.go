@@ -28,7 +28,8 @@ func inWorld(t *testing.T, test func(t *testing.T, w *world)) {
 	})
 }
 
-// A machine runs a member, and is its transport, log, Delegate and EventDelegate. After Shutdown it is silent.
+// A machine runs a member, and is its transport, log, Delegate and EventDelegate. After Shutdown it
+// is silent.
 type machine struct {
 	*Memberlist
 	conf *Config

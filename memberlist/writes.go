@@ -71,7 +71,8 @@ func (w *writes) settled() <-chan struct{} {
 	return w.none
 }
 
-// await returns when the transport has taken enough datagrams, or none for some time, or none is on its way.
+// await returns when the transport has taken enough datagrams, or none for some time, or none is on
+// its way.
 func (w *writes) await(ctx context.Context, patience time.Duration, enough int64) {
 	for settled := w.settled(); ; {
 		w.mu.Lock()
@@ -91,8 +92,8 @@ func (w *writes) await(ctx context.Context, patience time.Duration, enough int64
 	}
 }
 
-// enoughWrites returns how often an original among some members has written its own message when Leave or UpdateNode
-// returns. That is before the last write.
+// enoughWrites returns how often an original among some members has written its own message when
+// Leave or UpdateNode returns. That is before the last write.
 func (c *Config) enoughWrites(members int) int64 {
 	return int64(max(transmissions(c.RetransmitMult, members)-1, 1))
 }

@@ -29,8 +29,9 @@ func (a Algorithm) String() string {
 	return "unknown"
 }
 
-// A BlockCodec has the functions of a library for Snappy's block format, which the standard library lacks.
-// They are called concurrently, with a nil dst. Decode gets only blocks whose declared length was checked.
+// A BlockCodec has the functions of a library for Snappy's block format, which the standard library
+// lacks. They are called concurrently, with a nil dst. Decode gets only blocks whose declared
+// length was checked.
 type BlockCodec struct {
 	Encode func(dst, src []byte) []byte
 	Decode func(dst, src []byte) ([]byte, error)
@@ -129,7 +130,8 @@ func compress(data []byte) []byte {
 	return compressedMessage(LZW, out.Bytes())
 }
 
-// inflateLZW also returns what it has read before an error, which counts towards the limit of a datagram.
+// inflateLZW also returns what it has read before an error, which counts towards the limit of a
+// datagram.
 func inflateLZW(data []byte, most int) ([]byte, error) {
 	z := inflaters.Get().(*lzw.Reader)
 	defer inflaters.Put(z)

@@ -7,22 +7,26 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// A pause follows each round of broadcasts. The changes wait in the journal meanwhile, and then share a broadcast.
+// A pause follows each round of broadcasts. The changes wait in the journal meanwhile, and then
+// share a broadcast.
 const (
 	shortestPause = 10 * time.Millisecond
 	longestPause  = 500 * time.Millisecond
 )
 
-// A broadcast costs two packets for every member, however little it carries. So the smaller the cluster is, the more
-// broadcasts all members of a table may send together before they pause for longer.
+// A broadcast costs two packets for every member, however little it carries. So the smaller the
+// cluster is, the more broadcasts all members of a table may send together before they pause for
+// longer.
 const (
 	deliveryRate = 4800 // A table's broadcasts may cause this many deliveries per second across the cluster.
-	// With over maxDirect other members, broadcasts beyond about relayRate a second are relayed, which is slower than pausing.
+	// With over maxDirect other members, broadcasts beyond about relayRate a second are relayed,
+	// which is slower than pausing.
 	maxDirect = 40
 	relayRate = 24
 )
 
-// A pacer is a rate limiter that counts the broadcasts of all members. It allows a burst of one second.
+// A pacer is a rate limiter that counts the broadcasts of all members. It allows a burst of one
+// second.
 type pacer struct{ due time.Time }
 
 // count notes a broadcast that was sent or received. others is the number of other members.
@@ -94,7 +98,8 @@ func (t *Table) announceAll(a *announcer) error {
 	}
 }
 
-// changesAfter returns the next broadcast. It carries only the version if the journal has already dropped some of the changes.
+// changesAfter returns the next broadcast. It carries only the version if the journal has already
+// dropped some of the changes.
 func (t *Table) changesAfter(version uint64, limit int) delta {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -82,7 +82,8 @@ func newChaos(t *testing.T, seed uint64) *chaos {
 
 func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
-// run injects the faults, and returns how long the tables took to agree, and how long they were allowed to.
+// run injects the faults, and returns how long the tables took to agree, and how long they were
+// allowed to.
 func (c *chaos) run() (took, bound time.Duration) {
 	plan := rand.New(rand.NewPCG(c.seed, 2))
 	for i := range 6 {
@@ -113,7 +114,8 @@ func (c *chaos) run() (took, bound time.Duration) {
 	return took, bound
 }
 
-// awaitTables waits for the tables. An old suspicion can still end the members' agreement, and the time then starts again.
+// awaitTables waits for the tables. An old suspicion can still end the members' agreement, and the
+// time then starts again.
 func (c *chaos) awaitTables(bound time.Duration) time.Duration {
 	agreed := time.Now()
 	c.within(5*time.Minute, func() error {
@@ -238,7 +240,8 @@ func (c *chaos) overflow(i int) {
 	c.lost += stop()
 }
 
-// burst makes more changes than fit into the queues, and sometimes more deletions than the journal keeps.
+// burst makes more changes than fit into the queues, and sometimes more deletions than the journal
+// keeps.
 func (c *chaos) burst(i int) {
 	m, count := c.members[i], pick(c.random, 100, 100, 2500)
 	m.logIn(c.t, 100, 100+count)

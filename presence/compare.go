@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	// compareInterval is how often versions are compared with a peer, to detect a lost change that no later change reveals.
+	// compareInterval is how often versions are compared with a peer, to detect a lost change that
+	// no later change reveals.
 	compareInterval = 5 * time.Second
-	// keepHidden is how long the entries of a member that is down are kept, so that its return needs no whole copy.
+	// keepHidden is how long the entries of a member that is down are kept, so that its return
+	// needs no whole copy.
 	keepHidden = 5 * time.Minute
 )
 
@@ -21,7 +23,8 @@ type sighting struct {
 	position
 }
 
-// compareRegularly compares our versions with the versions of one random member at a time, until the node is closed.
+// compareRegularly compares our versions with the versions of one random member at a time, until
+// the node is closed.
 func (t *Table) compareRegularly() {
 	sleep(t.ctx, rand.N(compareInterval))
 	ticker := time.NewTicker(compareInterval)
@@ -39,7 +42,8 @@ func (t *Table) compareRegularly() {
 	}
 }
 
-// review fetches overdue changes, and drops members that have long been down. It returns the alive members that have the table.
+// review fetches overdue changes, and drops members that have long been down. It returns the alive
+// members that have the table.
 func (t *Table) review() (partners []selkie.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,7 +52,8 @@ func (t *Table) review() (partners []selkie.ID) {
 		case !r.member.State.Active() && time.Since(r.downSince) > keepHidden:
 			t.drop(addr)
 		case !r.behindSince.IsZero() && time.Since(r.behindSince) > compareInterval:
-			// Until now the changes may have been on their way, and a fetch would have sent them twice.
+			// Until now the changes may have been on their way, and a fetch would have sent them
+			// twice.
 			t.startFetch(r)
 		case r.member.State == selkie.Alive && r.process != 0:
 			partners = append(partners, r.member.ID)
@@ -57,7 +62,8 @@ func (t *Table) review() (partners []selkie.ID) {
 	return partners
 }
 
-// compareWith sends the digest of our versions to a member, which answers with its own versions if they differ.
+// compareWith sends the digest of our versions to a member, which answers with its own versions if
+// they differ.
 func (t *Table) compareWith(partner selkie.ID) {
 	known := t.sightings()
 	question := comparison{sender: known[0].position, digest: digest(known)}
@@ -75,7 +81,8 @@ func (t *Table) compareWith(partner selkie.ID) {
 	t.hear(theirs...)
 }
 
-// sightings returns our own position, and then in random order the positions of the members whose entries we show.
+// sightings returns our own position, and then in random order the positions of the members whose
+// entries we show.
 func (t *Table) sightings() []sighting {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -99,8 +106,9 @@ func (t *Table) hear(theirs ...sighting) {
 	}
 }
 
-// digest returns a hash of positions that does not depend on their order. The process identifiers are random and odd,
-// so each version changes the sum, and several changes cancel out only by chance.
+// digest returns a hash of positions that does not depend on their order. The process identifiers
+// are random and odd, so each version changes the sum, and several changes cancel out only by
+// chance.
 func digest(known []sighting) (sum uint64) {
 	for _, s := range known {
 		sum += s.process * (s.version + 1)

@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// A fetch asks for a small page first, which fits into a datagram and closes most gaps. Only a member that has answered
-// is asked for large pages, so silent members cannot hold up the copies of the others.
+// A fetch asks for a small page first, which fits into a datagram and closes most gaps. Only a
+// member that has answered is asked for large pages, so silent members cannot hold up the copies of
+// the others.
 const (
 	smallPage        = 1000
 	largePage        = 128 << 10
@@ -24,7 +25,8 @@ const (
 // slots limit how many requests run at once.
 type slots chan struct{}
 
-// startFetch begins to ask an active member for the changes that we lack, unless that is under way. The mutex is held.
+// startFetch begins to ask an active member for the changes that we lack, unless that is under way.
+// The mutex is held.
 func (t *Table) startFetch(r *replica) {
 	if r.stopFetch != nil || !r.member.State.Active() {
 		return
@@ -35,7 +37,8 @@ func (t *Table) startFetch(r *replica) {
 	go t.fetch(ctx, r, r.member.ID)
 }
 
-// fetch reads pages until the context ends, which it does when the replica is complete or the member is gone.
+// fetch reads pages until the context ends, which it does when the replica is complete or the
+// member is gone.
 func (t *Table) fetch(ctx context.Context, r *replica, member selkie.ID) {
 	size, nextSize, pause := smallPage, largePage, firstRetry
 	for ctx.Err() == nil {
@@ -114,7 +117,8 @@ func (t *Table) takePage(r *replica, asked cursor, answer []byte) error {
 	return nil
 }
 
-// finishFetch shows a complete replica. A broadcast that still leaves a gap starts the next fetch. The mutex is held.
+// finishFetch shows a complete replica. A broadcast that still leaves a gap starts the next fetch.
+// The mutex is held.
 func (t *Table) finishFetch(r *replica) {
 	r.finish(&t.view)
 	for _, d := range r.endFetch() {
@@ -135,8 +139,9 @@ func (t *Table) takeBroadcast(r *replica, d delta) {
 	}
 }
 
-// hasRoom reports whether all entries of the delta's sender fit within the table's hard size limit. A replica may
-// reach twice the per-member limit, because it keeps outdated entries during a full copy. The mutex is held.
+// hasRoom reports whether all entries of the delta's sender fit within the table's hard size limit.
+// A replica may reach twice the per-member limit, because it keeps outdated entries during a full
+// copy. The mutex is held.
 func (t *Table) hasRoom(r *replica, d delta) bool {
 	return t.view.size-r.size+d.size <= t.limits.ceiling && r.size <= 2*t.limits.own
 }

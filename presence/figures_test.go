@@ -20,7 +20,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These tests give the figures of docs/sizing.md. Packets are encrypted, and bytes include the headers of IP, UDP and TCP.
+// These tests give the figures of docs/sizing.md. Packets are encrypted, and bytes include the
+// headers of IP, UDP and TCP.
 var encrypted = nodetest.WithKeys(parttest.KeyA)
 
 var fullFigures = flag.Bool("full", false, "measure the figures of docs/sizing.md, which takes several minutes")
@@ -42,7 +43,8 @@ func TestFigureLatencyAmongTen(t *testing.T) {
 	}, encrypted)
 }
 
-// measureLatency makes some changes a second at random times, and returns the median time until all members have one.
+// measureLatency makes some changes a second at random times, and returns the median time until all
+// members have one.
 func measureLatency(t *testing.T, w *world, rate float64) time.Duration {
 	var mu sync.Mutex
 	seen := make(map[string][]time.Time)
@@ -100,7 +102,8 @@ func TestFigureIdleTrafficAndLatencyAmong200(t *testing.T) {
 	})
 }
 
-// The week is compressed: each member makes a week's changes at once, which is all that time does to a table.
+// The week is compressed: each member makes a week's changes at once, which is all that time does
+// to a table.
 func TestFigureTrafficOfTenBusyMembers(t *testing.T) {
 	skipUnlessFigures(t)
 	inWorld(t, 10, func(t *testing.T, w *world) {
@@ -147,8 +150,9 @@ func TestFigureTrafficOfTenBusyMembers(t *testing.T) {
 func TestFigureJoinOfAHundredMembers(t *testing.T) {
 	skipUnlessFigures(t)
 	inWorld(t, 100, func(t *testing.T, w *world) {
-		// The members get their entries without broadcasts, because a hundred copies of everything would only cost time.
-		// The reader has its entries before the next comparison can start a fetch.
+		// The members get their entries without broadcasts, because a hundred copies of everything
+		// would only cost time. The reader has its entries before the next comparison can start a
+		// fetch.
 		for i, m := range w.members {
 			m.socket.Host().Limit(simnet.Resources{Rate: 1_000_000 * simnet.Kilobit})
 			m.mu.Lock()
@@ -169,7 +173,8 @@ func TestFigureJoinOfAHundredMembers(t *testing.T) {
 	}, encrypted)
 }
 
-// BenchmarkHeap reports the bytes of the heap for each entry beyond its key and value, at its writer and at a reader.
+// BenchmarkHeap reports the bytes of the heap for each entry beyond its key and value, at its
+// writer and at a reader.
 func BenchmarkHeap(b *testing.B) {
 	for _, entries := range []int{30_000, 100_000} {
 		for _, turnovers := range []int{0, 5} {

@@ -6,7 +6,8 @@ import (
 	"sort"
 )
 
-// A keyIndex is a sorted set of keys. It is divided into blocks, so that a change moves only a few hundred of them.
+// A keyIndex is a sorted set of keys. It is divided into blocks, so that a change moves only a few
+// hundred of them.
 type keyIndex struct {
 	blocks [][]string // No block is empty.
 }

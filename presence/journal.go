@@ -12,15 +12,16 @@ type position struct {
 	version uint64 // The version counts the changes.
 }
 
-// A journal has this member's entries and recent deletions in the order of their versions. Broadcasts, repairs and whole
-// copies are all sections of it.
+// A journal has this member's entries and recent deletions in the order of their versions.
+// Broadcasts, repairs and whole copies are all sections of it.
 type journal struct {
 	position
 	lines   []line
 	horizon uint64 // The latest deletion that was dropped had this version.
 }
 
-// A line is one journal slot. It keeps its version when its record is replaced, so that the lines stay sorted.
+// A line is one journal slot. It keeps its version when its record is replaced, so that the lines
+// stay sorted.
 type line struct {
 	version uint64
 	record  *record
@@ -28,11 +29,13 @@ type line struct {
 
 func newJournal() journal { return journal{position: position{process: rand.Uint64() | 1}} }
 
-// deletionsToKeep returns how many deletions a member remembers. A reader that has missed more deletions copies
-// all entries again. The number grows with the entries, so that a long copy is not overtaken by the deletions.
+// deletionsToKeep returns how many deletions a member remembers. A reader that has missed more
+// deletions copies all entries again. The number grows with the entries, so that a long copy is not
+// overtaken by the deletions.
 func deletionsToKeep(entries int) int { return 1024 + entries/8 }
 
-// add appends a record that replaces an old one, which may be nil. entries is how many the member has afterwards.
+// add appends a record that replaces an old one, which may be nil. entries is how many the member
+// has afterwards.
 func (j *journal) add(next, old *record, entries int) {
 	if old != nil {
 		*old = record{}
@@ -65,7 +68,8 @@ func (j *journal) compact(deletions int) {
 	j.lines = kept
 }
 
-// notice returns an empty delta with the current version, which prompts lagging readers to fetch what they lack.
+// notice returns an empty delta with the current version, which prompts lagging readers to fetch
+// what they lack.
 func (j *journal) notice() delta {
 	return delta{process: j.process, after: j.version, through: j.version, latest: j.version}
 }
@@ -75,7 +79,8 @@ func (j *journal) canContinue(c cursor) bool {
 	return c.process == j.process && c.version <= j.version && max(c.version, c.copyStart) >= j.horizon
 }
 
-// page returns the changes after a reader's cursor, or the start of a new copy if the journal cannot continue there.
+// page returns the changes after a reader's cursor, or the start of a new copy if the journal
+// cannot continue there.
 func (j *journal) page(c cursor, limit int, own *share) delta {
 	if c.version == 0 || !j.canContinue(c) {
 		c = cursor{copyStart: j.version}

@@ -9,7 +9,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// A reader takes small pages while the writer goes on, and often falls behind the journal's oldest deletion.
+// A reader takes small pages while the writer goes on, and often falls behind the journal's oldest
+// deletion.
 func TestPagesLeadToTheWritersEntries(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
@@ -51,7 +52,8 @@ func TestPagesLeadToTheWritersEntries(t *testing.T) {
 	}
 }
 
-// A copy omits the deletions from before its start, so nothing would remove an entry that an earlier broadcast brings.
+// A copy omits the deletions from before its start, so nothing would remove an entry that an
+// earlier broadcast brings.
 func TestALateBroadcastLeavesNoEntryInACopy(t *testing.T) {
 	t.Parallel()
 	writer := &Table{own: &share{}, journal: newJournal()}

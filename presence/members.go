@@ -38,7 +38,8 @@ func (t *Table) replaceMembers(members []selkie.Member) {
 	}
 }
 
-// updateMember applies a member's new state. isSameProcess says that a new ID is not due to a restart. The mutex is held.
+// updateMember applies a member's new state. isSameProcess says that a new ID is not due to a
+// restart. The mutex is held.
 func (t *Table) updateMember(member selkie.Member, isSameProcess bool) {
 	r := t.replicas[member.Addr()]
 	switch {
@@ -70,7 +71,8 @@ func (t *Table) updateMember(member selkie.Member, isSameProcess bool) {
 	}
 }
 
-// updateSelf shows our own entries while the node is a member, and under its present address. The mutex is held.
+// updateSelf shows our own entries while the node is a member, and under its present address. The
+// mutex is held.
 func (t *Table) updateSelf(self selkie.Member) {
 	if self.Addr() != t.own.member.Addr() {
 		t.view.show(t.own, false)

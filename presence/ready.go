@@ -14,14 +14,16 @@ const readyInterval = 20 * time.Millisecond
 
 var errNotCopied = errors.New("they have not arrived yet")
 
-// Ready returns nil if the node is ready and knows its cluster, and the table has the entries of all members that the
-// node considers active. Otherwise the error says what is missing. The entries that have arrived can be read
-// meanwhile. Members that have not opened the table, such as agents, count as having no entries.
+// Ready returns nil if the node is ready and knows its cluster, and the table has the entries of
+// all members that the node considers active. Otherwise the error says what is missing. The entries
+// that have arrived can be read meanwhile. Members that have not opened the table, such as agents,
+// count as having no entries.
 //
-// [selkie.Node.KnowsCluster] says when a node knows its cluster. In a partition, Ready returns nil again when the other side
-// has been declared down.
+// [selkie.Node.KnowsCluster] says when a node knows its cluster. In a partition, Ready returns nil
+// again when the other side has been declared down.
 //
-// Ready fails briefly whenever a member joins or a change has to be fetched, so do not use it as a health check.
+// Ready fails briefly whenever a member joins or a change has to be fetched, so do not use it as a
+// health check.
 func (t *Table) Ready() error {
 	err := cmp.Or(t.node.Ready(), t.node.KnowsCluster())
 	if err != nil {
@@ -62,11 +64,12 @@ func (t *Table) whyMissing(member selkie.Member) error {
 	return r.incomplete
 }
 
-// WaitReady waits until [Table.Ready] returns nil. A member that has failed delays it until that member is declared down.
-// Give the context a deadline, because a living member that this one cannot reach delays it for as long as that lasts.
+// WaitReady waits until [Table.Ready] returns nil. A member that has failed delays it until that
+// member is declared down. Give the context a deadline, because a living member that this one
+// cannot reach delays it for as long as that lasts.
 //
-// If the context ends first, the error wraps its cause and says what is missing. If the node is closed, the error is
-// [selkie.ErrClosed].
+// If the context ends first, the error wraps its cause and says what is missing. If the node is
+// closed, the error is [selkie.ErrClosed].
 func (t *Table) WaitReady(ctx context.Context) error {
 	for {
 		err := t.Ready()

@@ -8,11 +8,13 @@ import (
 // A cursor says which changes of a member a reader has.
 type cursor struct {
 	position
-	// copyStart is the member's version when the reader began its copy. Earlier deletions do not concern the reader.
+	// copyStart is the member's version when the reader began its copy. Earlier deletions do not
+	// concern the reader.
 	copyStart uint64
 }
 
-// maxEarly limits the broadcasts buffered per member during a fetch. Beyond it, the oldest are dropped and fetched instead.
+// maxEarly limits the broadcasts buffered per member during a fetch. Beyond it, the oldest are
+// dropped and fetched instead.
 const maxEarly = 256
 
 // A replica is our copy of the entries of another member.
@@ -29,14 +31,14 @@ type replica struct {
 	downSince   time.Time
 }
 
-// canTake reports whether a broadcast leaves no gap after the cursor. A full copy must first have reached copyStart,
-// because a late broadcast could bring an entry whose deletion the copy omits.
+// canTake reports whether a broadcast leaves no gap after the cursor. A full copy must first have
+// reached copyStart, because a late broadcast could bring an entry whose deletion the copy omits.
 func (r *replica) canTake(d delta) bool {
 	return d.process == r.process && d.after <= r.version && r.version >= r.copyStart
 }
 
-// apply applies a delta that leaves no gap after the cursor. A delta contains only records that were current at its
-// last version, so overlapping earlier deltas undoes nothing.
+// apply applies a delta that leaves no gap after the cursor. A delta contains only records that
+// were current at its last version, so overlapping earlier deltas undoes nothing.
 func (r *replica) apply(v *view, d delta) {
 	if d.through <= r.version {
 		return
@@ -48,8 +50,8 @@ func (r *replica) apply(v *view, d delta) {
 	r.behindSince = time.Time{}
 }
 
-// beginCopy prepares for a copy of all entries. The old entries of the same process stay until the copy ends, so that
-// readers do not see them vanish and return.
+// beginCopy prepares for a copy of all entries. The old entries of the same process stay until the
+// copy ends, so that readers do not see them vanish and return.
 func (r *replica) beginCopy(v *view, first delta) {
 	if first.process != r.process {
 		v.clear(&r.share)
@@ -61,7 +63,8 @@ func (r *replica) beginCopy(v *view, first delta) {
 	r.isCopying = true
 }
 
-// finish makes a caught-up replica visible to readers. After a full copy, it first deletes the entries that the copy lacked.
+// finish makes a caught-up replica visible to readers. After a full copy, it first deletes the
+// entries that the copy lacked.
 func (r *replica) finish(v *view) {
 	if r.isCopying {
 		for key, old := range r.entries {
@@ -76,7 +79,8 @@ func (r *replica) finish(v *view) {
 	v.show(&r.share, true)
 }
 
-// hear marks the replica as behind if a peer reports a later version, or a different process, for its member.
+// hear marks the replica as behind if a peer reports a later version, or a different process, for
+// its member.
 func (r *replica) hear(at position) {
 	isBehind := at.process != r.process || at.version > r.version
 	if isBehind && r.behindSince.IsZero() {
@@ -92,7 +96,8 @@ func (r *replica) postpone(d delta) {
 	r.early = append(r.early, d)
 }
 
-// endFetch ends the running fetch, if there is one, and returns the broadcasts that have waited for it.
+// endFetch ends the running fetch, if there is one, and returns the broadcasts that have waited for
+// it.
 func (r *replica) endFetch() []delta {
 	if r.stopFetch != nil {
 		r.stopFetch()

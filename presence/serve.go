@@ -6,11 +6,12 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// maxWaitingRequests is how many requests can be queued before they block the handling of incoming broadcasts.
+// maxWaitingRequests is how many requests can be queued before they block the handling of incoming
+// broadcasts.
 const maxWaitingRequests = 1024
 
-// receive handles the messages of the topic, until the node is closed. Requests have a goroutine of their own, because
-// answering can wait for the network.
+// receive handles the messages of the topic, until the node is closed. Requests have a goroutine of
+// their own, because answering can wait for the network.
 func (t *Table) receive() {
 	requests := make(chan selkie.Message, maxWaitingRequests)
 	defer close(requests)
@@ -62,8 +63,8 @@ func (t *Table) serve(m selkie.Message) {
 	_ = m.Refuse(errMalformed.Error())
 }
 
-// respond sends an answer of about limit bytes, or a smaller one if the node has a lower limit. If none is small enough,
-// the node refuses the request.
+// respond sends an answer of about limit bytes, or a smaller one if the node has a lower limit. If
+// none is small enough, the node refuses the request.
 func respond(m selkie.Message, limit int, encode func(limit int) []byte) {
 	for limit > 0 {
 		answer := encode(limit)

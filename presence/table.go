@@ -41,7 +41,8 @@ func (e limitError) Error() string {
 
 func (e limitError) Unwrap() error { return e.kind }
 
-// A Table has the entries of all active members that have opened it. Its methods may be called from any goroutine.
+// A Table has the entries of all active members that have opened it. Its methods may be called from
+// any goroutine.
 type Table struct {
 	node   *selkie.Node
 	topic  *selkie.Topic
@@ -74,7 +75,8 @@ type Entry struct {
 type Stats struct {
 	// Entries is the number of entries that [Table.All] returns.
 	Entries int
-	// Bytes is the size of the table as the limits of [Table.Set] count it, and OwnBytes is this member's part of it.
+	// Bytes is the size of the table as the limits of [Table.Set] count it, and OwnBytes is this
+	// member's part of it.
 	Bytes, OwnBytes int
 	// Copies counts how often this member began to copy all entries of another one.
 	Copies uint64
@@ -87,18 +89,19 @@ type tableName struct {
 	name string
 }
 
-// opened has the tables of all running nodes. Two tables with one name would take each other's messages.
+// opened has the tables of all running nodes. Two tables with one name would take each other's
+// messages.
 var opened = struct {
 	sync.Mutex
 	tables map[tableName]*Table
 }{tables: make(map[tableName]*Table)}
 
-// Open returns the node's table with a name, which all members that open this name share. Opening it again returns the
-// same table. It works until the node is closed, and needs no closing of its own. Use a few tables with fixed names,
-// because a node has only 256 topics.
+// Open returns the node's table with a name, which all members that open this name share. Opening
+// it again returns the same table. It works until the node is closed, and needs no closing of its
+// own. Use a few tables with fixed names, because a node has only 256 topics.
 //
-// Open does not wait for the entries of other members: see [Table.WaitReady]. The table takes the node's topic
-// "presence:NAME", and the errors are those of [selkie.Topic.Broadcast].
+// Open does not wait for the entries of other members: see [Table.WaitReady]. The table takes the
+// node's topic "presence:NAME", and the errors are those of [selkie.Topic.Broadcast].
 func Open(node *selkie.Node, name string) (*Table, error) { return open(node, name, defaultLimits) }
 
 func open(node *selkie.Node, name string, sizes limits) (*Table, error) {
@@ -140,13 +143,14 @@ func open(node *selkie.Node, name string, sizes limits) (*Table, error) {
 	return t, nil
 }
 
-// Set adds or replaces an entry of this member. It copies the value, and does not wait for the network. Other members may
-// skip a value that is soon replaced, but they get the last one.
+// Set adds or replaces an entry of this member. It copies the value, and does not wait for the
+// network. Other members may skip a value that is soon replaced, but they get the last one.
 //
-// A key is limited to 255 bytes and a value to 16 KiB, or the error wraps [selkie.ErrTooBig]. The entries of one
-// member are limited to 16 MiB and the table to 256 MiB, where an entry counts as 64 bytes more than its key and
-// value. A call that would grow either beyond that returns an error that wraps [selkie.ErrFull]. The other errors are
-// [selkie.ErrLeft] and [selkie.ErrClosed]. After an error nothing has changed.
+// A key is limited to 255 bytes and a value to 16 KiB, or the error wraps [selkie.ErrTooBig]. The
+// entries of one member are limited to 16 MiB and the table to 256 MiB, where an entry counts as 64
+// bytes more than its key and value. A call that would grow either beyond that returns an error
+// that wraps [selkie.ErrFull]. The other errors are [selkie.ErrLeft] and [selkie.ErrClosed]. After
+// an error nothing has changed.
 func (t *Table) Set(key string, value []byte) error {
 	switch {
 	case isDone(t.node.Done()):
@@ -175,7 +179,8 @@ func (t *Table) Set(key string, value []byte) error {
 	return nil
 }
 
-// Delete removes this member's entry with a key, if there is one. The entries of other members stay.
+// Delete removes this member's entry with a key, if there is one. The entries of other members
+// stay.
 func (t *Table) Delete(key string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -191,9 +196,9 @@ func (t *Table) write(next *record) {
 	signal(t.unannounced)
 }
 
-// Get returns the entries with a key, one for each active member that has it, sorted by the members' addresses. It reads
-// from memory, in a time that grows with the number of members. An empty result means that no active member has the key
-// only if [Table.Ready] returns nil.
+// Get returns the entries with a key, one for each active member that has it, sorted by the
+// members' addresses. It reads from memory, in a time that grows with the number of members. An
+// empty result means that no active member has the key only if [Table.Ready] returns nil.
 func (t *Table) Get(key string) []Entry {
 	var found []Entry
 	t.mu.RLock()
@@ -210,15 +215,16 @@ func (t *Table) Get(key string) []Entry {
 	return sortEntries(found)
 }
 
-// All returns the entries of all active members, sorted by key and then by the member's address. Each range over it takes
-// a snapshot, so the loop may change the table.
+// All returns the entries of all active members, sorted by key and then by the member's address.
+// Each range over it takes a snapshot, so the loop may change the table.
 func (t *Table) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) { slices.Values(sortEntries(t.snapshot()))(yield) }
 }
 
-// WithPrefix returns the entries of [Table.All] whose keys begin with a prefix, such as "lobby/" for the users of one room.
-// Its time grows with the number of members and of results, and hardly with the size of the table. The first call builds
-// an index, which takes about 25 bytes for each entry from then on.
+// WithPrefix returns the entries of [Table.All] whose keys begin with a prefix, such as "lobby/"
+// for the users of one room. Its time grows with the number of members and of results, and hardly
+// with the size of the table. The first call builds an index, which takes about 25 bytes for each
+// entry from then on.
 func (t *Table) WithPrefix(prefix string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		t.indexing.Do(t.buildIndex)
@@ -270,7 +276,8 @@ func (t *Table) snapshot() []Entry {
 	return all
 }
 
-// Stats returns the sizes and counters. It does not look at the entries, so it is the cheap way to count them.
+// Stats returns the sizes and counters. It does not look at the entries, so it is the cheap way to
+// count them.
 func (t *Table) Stats() Stats {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -291,7 +298,8 @@ func (t *Table) count() (entries int) {
 	return entries
 }
 
-// shares yields each member's set of entries, including our own, unless it is hidden from readers. The mutex is held.
+// shares yields each member's set of entries, including our own, unless it is hidden from readers.
+// The mutex is held.
 func (t *Table) shares(yield func(*share) bool) {
 	if t.own.isShown && !yield(t.own) {
 		return
@@ -303,8 +311,9 @@ func (t *Table) shares(yield func(*share) bool) {
 	}
 }
 
-// ownerOf returns the member of a share if it is active. It asks the node, so that a program that has seen a member go down
-// finds none of its entries, even before the table has handled that event.
+// ownerOf returns the member of a share if it is active. It asks the node, so that a program that
+// has seen a member go down finds none of its entries, even before the table has handled that
+// event.
 func (t *Table) ownerOf(s *share) (selkie.Member, bool) {
 	member, ok := t.node.Member(s.member.Addr())
 	return member, ok && member.State.Active()

@@ -13,8 +13,9 @@ import (
 type record struct {
 	key   string
 	value []byte
-	// version is the number of the change in our journal, or the version that a replica reached with it. It is zero
-	// if the journal has a later record for the key, or if a full resync has not confirmed the record yet.
+	// version is the number of the change in our journal, or the version that a replica reached
+	// with it. It is zero if the journal has a later record for the key, or if a full resync has
+	// not confirmed the record yet.
 	version uint64
 }
 
@@ -46,7 +47,8 @@ type share struct {
 	isShown bool
 }
 
-// A view applies changes to each member's entries, tracks their total size, and notifies watchers of visible changes.
+// A view applies changes to each member's entries, tracks their total size, and notifies watchers
+// of visible changes.
 type view struct {
 	size      int
 	watchers  []*watcher
@@ -112,8 +114,9 @@ type change struct {
 	reported []byte
 }
 
-// A watcher collects the differences between the table and what one call of Watch has reported. A change that is
-// undone leaves no trace, so the differences never outnumber the reported and current entries combined.
+// A watcher collects the differences between the table and what one call of Watch has reported. A
+// change that is undone leaves no trace, so the differences never outnumber the reported and
+// current entries combined.
 type watcher struct {
 	changes map[place]change
 	wake    chan struct{}

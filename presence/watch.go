@@ -6,15 +6,18 @@ import (
 	"slices"
 )
 
-// Watch returns the entries in batches, until the context ends or the node is closed. The first batch comes at once and
-// has all entries that the table has so far, so call [Table.WaitReady] first if it must be complete. Each later batch has
-// the entries that have changed since the one before, and is never empty. Batches are sorted as in [Table.All].
+// Watch returns the entries in batches, until the context ends or the node is closed. The first
+// batch comes at once and has all entries that the table has so far, so call [Table.WaitReady]
+// first if it must be complete. Each later batch has the entries that have changed since the one
+// before, and is never empty. Batches are sorted as in [Table.All].
 //
-// An entry is identified by its key and the address of its member. Its value is nil if it was deleted, or if its member is
-// no longer active; all entries of that member then come in one batch, whose Member is down or has left unless it has
-// restarted. A member can get a new ID and keep its entries, so look it up with [selkie.Node.Member] before you send to it.
+// An entry is identified by its key and the address of its member. Its value is nil if it was
+// deleted, or if its member is no longer active; all entries of that member then come in one batch,
+// whose Member is down or has left unless it has restarted. A member can get a new ID and keep its
+// entries, so look it up with [selkie.Node.Member] before you send to it.
 //
-// Watch never delays the table. A slow loop gets larger batches, and misses the changes that were undone meanwhile.
+// Watch never delays the table. A slow loop gets larger batches, and misses the changes that were
+// undone meanwhile.
 func (t *Table) Watch(ctx context.Context) iter.Seq[[]Entry] {
 	return func(yield func([]Entry) bool) {
 		w := t.addWatcher()

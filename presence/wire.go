@@ -22,7 +22,8 @@ const (
 
 var errMalformed = errors.New("the message is malformed, or of a later release")
 
-// A delta has the changes of a process between two versions. It is a broadcast, or a page that answers a fetch.
+// A delta has the changes of a process between two versions. It is a broadcast, or a page that
+// answers a fetch.
 type delta struct {
 	process        uint64
 	after, through uint64
@@ -31,7 +32,8 @@ type delta struct {
 	changes        []record
 }
 
-// answers reports whether d is a valid reply: it starts a full copy or continues at asked, and advances unless it is last.
+// answers reports whether d is a valid reply: it starts a full copy or continues at asked, and
+// advances unless it is last.
 func (d delta) answers(asked cursor) bool {
 	isConnected := d.after == 0 || position{d.process, d.after} == asked.position
 	return isConnected && (d.through > d.after || d.through == d.latest)
@@ -95,7 +97,8 @@ func decodeFetchRequest(b []byte) (fetchRequest, error) {
 	return q, r.end()
 }
 
-// A comparison asks a member which version it has of each member's entries, unless its digest equals the sender's.
+// A comparison asks a member which version it has of each member's entries, unless its digest
+// equals the sender's.
 type comparison struct {
 	sender position
 	digest uint64

@@ -47,7 +47,8 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-// wantRoundTrip checks that a message that can be read is read in the same way after it has been written again.
+// wantRoundTrip checks that a message that can be read is read in the same way after it has been
+// written again.
 func wantRoundTrip[T any](t *testing.T, message []byte, decode func([]byte) (T, error), encode func(T) []byte) {
 	first, err := decode(message)
 	if err != nil {

@@ -129,7 +129,8 @@ func (w *world) checkMembers() error {
 	return nil
 }
 
-// checkTables returns an error unless every table is ready and has exactly the entries of all members.
+// checkTables returns an error unless every table is ready and has exactly the entries of all
+// members.
 func (w *world) checkTables() error {
 	truth := entriesOf(w.members...)
 	for _, m := range w.members {
@@ -200,8 +201,9 @@ func (m *member) kill() {
 	m.node.Close()
 }
 
-// loseBroadcasts takes broadcasts away from the table until stop is called, which has the effect of a full queue. The node
-// hands each message to one of its receivers, and these outnumber the table's.
+// loseBroadcasts takes broadcasts away from the table until stop is called, which has the effect of
+// a full queue. The node hands each message to one of its receivers, and these outnumber the
+// table's.
 func (m *member) loseBroadcasts() (stop func() (lost int)) {
 	ctx, cancel := context.WithCancel(m.ctx)
 	var receivers sync.WaitGroup

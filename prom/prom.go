@@ -2,8 +2,9 @@
 //
 //	prometheus.MustRegister(prom.NewCollector(node))
 //
-// The metrics are those of the agent, so the dashboard and the alerts in deploy/ work for any program.
-// docs/reference/cli.md lists them. It is a module of its own, so that selkie itself has no dependencies.
+// The metrics are those of the agent, so the dashboard and the alerts in deploy/ work for any
+// program. docs/reference/cli.md lists them. It is a module of its own, so that selkie itself has
+// no dependencies.
 package prom
 
 import (
@@ -15,11 +16,11 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// NewCollector returns a collector of the metrics of a node. No metric has a label for single members,
-// because a cluster may have very many.
+// NewCollector returns a collector of the metrics of a node. No metric has a label for single
+// members, because a cluster may have very many.
 //
-// It counts changes of members from the call on, with a goroutine that ends when the node is closed. So
-// call it once, right after [selkie.Start]. A closed node keeps its last values.
+// It counts changes of members from the call on, with a goroutine that ends when the node is
+// closed. So call it once, right after [selkie.Start]. A closed node keeps its last values.
 //
 // To have several nodes in one registry, give each a label with [prometheus.WrapRegistererWith].
 func NewCollector(node *selkie.Node) prometheus.Collector {

@@ -43,8 +43,8 @@ func scrape(t *testing.T, r *prometheus.Registry) string {
 	return w.Body.String()
 }
 
-// The pedantic registry compares the metrics with their descriptions, and synctest fails if a goroutine
-// outlives its node.
+// The pedantic registry compares the metrics with their descriptions, and synctest fails if a
+// goroutine outlives its node.
 func TestTwoNodesShareARegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, r := mem.NewNetwork(), prometheus.NewPedanticRegistry()
@@ -100,10 +100,12 @@ func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 		rules := strings.ReplaceAll(string(text), " or rate(selkie_hook_events_dropped_total[10m]) > 0", "")
 		// The same holds for leases. Without them the alert's first condition is never met.
 		rules = strings.ReplaceAll(rules, " unless max by (job) (selkie_leader_is_raft_leader) > 0", "")
-		// Only agents retire keys with a grace period. Without that metric, the alert compares the numbers of keys.
+		// Only agents retire keys with a grace period. Without that metric, the alert compares the
+		// numbers of keys.
 		rules = strings.ReplaceAll(rules, "count without (key) (selkie_key_retired_seconds > time()) or ", "")
 		rules = strings.ReplaceAll(rules, "or count without (key) (selkie_key_retired_seconds > time() and on (job, key) selkie_key_retired_seconds <= time())", "")
-		// Only agents judge the health of the cluster. Without that metric, the last alert never fires.
+		// Only agents judge the health of the cluster. Without that metric, the last alert never
+		// fires.
 		rules = strings.ReplaceAll(rules, "max by (job, area) (selkie_health_level) == 3", "")
 		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(rules, -1)
 		if len(names) == 0 {

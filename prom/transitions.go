@@ -58,8 +58,8 @@ func (t *transitions) note(e selkie.Event) {
 	}
 }
 
-// catchUp takes the states of a snapshot. Any but the first stands for lost events, so it counts what has
-// changed.
+// catchUp takes the states of a snapshot. Any but the first stands for lost events, so it counts
+// what has changed.
 func (t *transitions) catchUp(members []selkie.Member) {
 	states := make(map[netip.AddrPort]selkie.State, len(members))
 	for _, m := range members {

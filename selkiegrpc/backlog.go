@@ -16,7 +16,8 @@ const (
 // polls look like a hung server until a short call has been tried.
 const longestPause = 8 * time.Second
 
-// maxBacklogs limits the targets that are remembered, because one that has gone never answers again.
+// maxBacklogs limits the targets that are remembered, because one that has gone never answers
+// again.
 const maxBacklogs = 4096
 
 // A backlog describes the calls to one target that began after its latest-begun answered call. So a

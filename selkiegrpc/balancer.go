@@ -16,9 +16,10 @@ import (
 
 type contextKey struct{}
 
-// WithKey returns a context whose calls go to the first endpoint of [selkie.EndpointSet.ForKey]. If the connection to
-// that endpoint has failed, they go to the second or third. An attempt that gets no answer fails only after gRPC's
-// connect timeout, which grpc.WithConnectParams sets. An empty key is the same as no key.
+// WithKey returns a context whose calls go to the first endpoint of [selkie.EndpointSet.ForKey]. If
+// the connection to that endpoint has failed, they go to the second or third. An attempt that gets
+// no answer fails only after gRPC's connect timeout, which grpc.WithConnectParams sets. An empty
+// key is the same as no key.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, contextKey{}, key)
 }
@@ -59,7 +60,8 @@ func (r router) UpdateClientConnState(state balancer.ClientConnState) error {
 	if latest, ok := state.ResolverState.Attributes.Value(routesKey{}).(routes); ok {
 		latest.arrived.Store(true)
 		r.parent.routes.Store(&latest)
-		// With HTTPS_PROXY, gRPC has given all endpoints the address of the proxy, which would merge them into one.
+		// With HTTPS_PROXY, gRPC has given all endpoints the address of the proxy, which would
+		// merge them into one.
 		state.ResolverState.Endpoints = endpointsOf(latest.set)
 	}
 	// A service config can then ask for gRPC's health checks.

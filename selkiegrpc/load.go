@@ -12,11 +12,12 @@ const maxChoices = 8
 // A target is one method at one endpoint.
 type target struct{ addr, method string }
 
-// A load follows the open calls. They pile up at an endpoint that is dead, hung or out of reach. The
-// zero value is ready.
+// A load follows the open calls. They pile up at an endpoint that is dead, hung or out of reach.
+// The zero value is ready.
 //
 // gRPC reports only the end of a call, so an open stream counts as unanswered. That does not keep
-// short calls away from its server for long, because it stops counting once one of them is answered.
+// short calls away from its server for long, because it stops counting once one of them is
+// answered.
 type load struct {
 	mu sync.Mutex
 	// endpoints notices a server that answers nothing, however many methods the calls have.

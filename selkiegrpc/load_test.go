@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// startWork starts servers that take some time for each call, and returns a client whose connections are ready.
-// A call takes longer if its metadata has the key "work".
+// startWork starts servers that take some time for each call, and returns a client whose
+// connections are ready. A call takes longer if its metadata has the key "work".
 func startWork(t *testing.T, f *farm.Farm, d time.Duration, options ...grpc.DialOption) grpc_health_v1.HealthClient {
 	t.Helper()
 	for _, m := range f.Servers {

@@ -6,11 +6,12 @@
 //
 // Calls take turns among the endpoints of [selkie.Node.WatchEndpoints], unless an endpoint is
 // behind: its latest five calls or more are unanswered, and the first of them is 250 ms old. Such
-// an endpoint gets at most one call a second. The others take the rest, unless their own latest call of the
-// method failed. A call whose context comes from [WithKey] goes to the owner of its key instead.
+// an endpoint gets at most one call a second. The others take the rest, unless their own latest
+// call of the method failed. A call whose context comes from [WithKey] goes to the owner of its key
+// instead.
 //
-// Only gRPC's keepalive ends the calls to a machine that has died. docs/library/services.md in the repository has the
-// settings, and is the guide.
+// Only gRPC's keepalive ends the calls to a machine that has died. docs/library/services.md in the
+// repository has the settings, and is the guide.
 package selkiegrpc
 
 import (
@@ -39,21 +40,22 @@ const ourPolicy = `[{"` + name + `":{}}]`
 
 // A Builder resolves targets of the form selkie:///SERVICE. Pass it to grpc.WithResolvers.
 //
-// While the node joins its cluster, calls wait. If it finds no cluster, or the service has no endpoint, they fail with
-// the code Unavailable and the reason, unless they wait for readiness. Close the connection before the node.
+// While the node joins its cluster, calls wait. If it finds no cluster, or the service has no
+// endpoint, they fail with the code Unavailable and the reason, unless they wait for readiness.
+// Close the connection before the node.
 //
-// Endpoints are dialled directly, whatever HTTPS_PROXY says. With TLS, a certificate must be valid for the service's name,
-// unless the client sets another authority.
+// Endpoints are dialled directly, whatever HTTPS_PROXY says. With TLS, a certificate must be valid
+// for the service's name, unless the client sets another authority.
 //
-// With grpc.WithDisableServiceConfig, gRPC ignores the resolver's config and its balancing policy. Pass
-// {"loadBalancingConfig":[{"selkie":{}}]} to grpc.WithDefaultServiceConfig then. Otherwise [WithKey] has no effect, and the
-// resolver writes an error to gRPC's log.
+// With grpc.WithDisableServiceConfig, gRPC ignores the resolver's config and its balancing policy.
+// Pass {"loadBalancingConfig":[{"selkie":{}}]} to grpc.WithDefaultServiceConfig then. Otherwise
+// [WithKey] has no effect, and the resolver writes an error to gRPC's log.
 type Builder struct {
 	// Node knows the endpoints.
 	Node *selkie.Node
-	// ServiceConfig is an optional service config in JSON, such as one with a retry policy. Set it here, because gRPC
-	// ignores grpc.WithDefaultServiceConfig if a resolver provides a config, as this one does. If it names a balancing
-	// policy, [WithKey] has no effect.
+	// ServiceConfig is an optional service config in JSON, such as one with a retry policy. Set it
+	// here, because gRPC ignores grpc.WithDefaultServiceConfig if a resolver provides a config, as
+	// this one does. If it names a balancing policy, [WithKey] has no effect.
 	ServiceConfig string
 }
 
@@ -113,16 +115,19 @@ type follower struct {
 
 func (f *follower) run(ctx context.Context, checkPolicy bool) {
 	defer close(f.done)
-	// The watch says nothing while the node cannot know the endpoints, so calls would wait without learning why.
+	// The watch says nothing while the node cannot know the endpoints, so calls would wait without
+	// learning why.
 	_, err := f.node.Resolve(ctx, f.service)
 	if err != nil && ctx.Err() == nil {
 		f.conn.ReportError(err)
 	}
 	for set := range f.node.WatchEndpoints(ctx, f.service) {
 		attached := attributes.New(routesKey{}, routes{service: f.service, set: set, arrived: &f.arrived})
-		// An error would only mean that the set is empty. No retry is needed, because the watch delivers the next set.
+		// An error would only mean that the set is empty. No retry is needed, because the watch
+		// delivers the next set.
 		_ = f.conn.UpdateState(resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attached})
-		// UpdateState has waited for the policy. Another policy cannot be made to refuse only the calls that have a key.
+		// UpdateState has waited for the policy. Another policy cannot be made to refuse only the
+		// calls that have a key.
 		if checkPolicy && !f.arrived.Load() && ctx.Err() == nil {
 			grpclog.Errorf("selkiegrpc: %s: calls ignore their keys because of grpc.WithDisableServiceConfig: "+
 				"add grpc.WithDefaultServiceConfig(`{\"loadBalancingConfig\":%s}`)", f.service, ourPolicy)
@@ -138,7 +143,8 @@ type (
 
 func endpointsOf(set selkie.EndpointSet) (endpoints []resolver.Endpoint) {
 	for _, e := range set.All() {
-		// The generation makes gRPC treat a restarted member's address as new, so it reconnects without backoff.
+		// The generation makes gRPC treat a restarted member's address as new, so it reconnects
+		// without backoff.
 		address := resolver.Address{Addr: e.Addr.String(), Attributes: attributes.New(generationKey{}, e.Member().ID.Generation())}
 		endpoints = append(endpoints, resolver.Endpoint{Addresses: []resolver.Address{address}})
 	}

@@ -117,7 +117,8 @@ func (s *site) call(conn *grpc.ClientConn, key string) (host byte, err error) {
 	return netip.MustParseAddrPort(from.Addr.String()).Addr().As4()[3], nil
 }
 
-// answering calls with and without keys for a time, and returns how many calls without a key each host has answered.
+// answering calls with and without keys for a time, and returns how many calls without a key each
+// host has answered.
 func (s *site) answering(conn *grpc.ClientConn, d time.Duration) map[byte]int {
 	s.t.Helper()
 	counts := make(map[byte]int)
@@ -177,7 +178,8 @@ func TestKeyGoesToItsOwnerOrToTheNextWithAConnection(t *testing.T) {
 	})
 }
 
-// proxied does to a resolver what gRPC does if HTTPS_PROXY is set: it gives all endpoints the address of the proxy.
+// proxied does to a resolver what gRPC does if HTTPS_PROXY is set: it gives all endpoints the
+// address of the proxy.
 type proxied struct {
 	resolver.Builder
 	resolver.ClientConn

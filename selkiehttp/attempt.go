@@ -14,7 +14,8 @@ import (
 
 // send tries one endpoint after another, until the request may have had an effect at an endpoint.
 func (t *Transport) send(base http.RoundTripper, r *http.Request, endpoints []selkie.Endpoint) (response *http.Response, err error) {
-	// Another kind of transport may send the requests for many endpoints through one connection to a proxy.
+	// Another kind of transport may send the requests for many endpoints through one connection to
+	// a proxy.
 	_, isDirect := base.(*http.Transport)
 	var a *attempt
 	for i, e := range endpoints {
@@ -55,13 +56,15 @@ func (t *Transport) sendCounted(base http.RoundTripper, r *http.Request, to selk
 // watchBody makes the call of an attempt last as long as the body of its response.
 func (t *Transport) watchBody(response *http.Response, a *attempt, from selkie.Endpoint) {
 	if response.Request != nil {
-		// The context of the call ends with the body, but the program may go on using the request's context.
+		// The context of the call ends with the body, but the program may go on using the request's
+		// context.
 		response.Request = response.Request.WithContext(a.original.Context())
 	}
 	conn, isWritable := response.Body.(io.ReadWriteCloser)
 	switch {
 	case isWritable && response.StatusCode == http.StatusSwitchingProtocols:
-		// An upgraded connection outlives the context of its request, so it becomes a call of its own.
+		// An upgraded connection outlives the context of its request, so it becomes a call of its
+		// own.
 		a.call.finish()
 		upgraded := t.watcher.begin(context.Background(), t.Node, from)
 		upgraded.isUpgraded.Store(true)
@@ -74,21 +77,22 @@ func (t *Transport) watchBody(response *http.Response, a *attempt, from selkie.E
 	}
 }
 
-// An attempt follows one request through its transport, to learn whether another endpoint may get it.
+// An attempt follows one request through its transport, to learn whether another endpoint may get
+// it.
 type attempt struct {
 	original *http.Request
 	call     *call
 	isDirect bool // The transport's connections lead to the endpoint itself.
 
 	isConnecting atomic.Bool
-	// hasBegun says that the transport has begun to write a request that must not be repeated, or to read a body that
-	// cannot be read again. The transport may still connect again afterwards.
+	// hasBegun says that the transport has begun to write a request that must not be repeated, or
+	// to read a body that cannot be read again. The transport may still connect again afterwards.
 	hasBegun atomic.Bool
 	keptBody atomic.Bool // The transport has tried to close the body while nothing was sent.
 }
 
-// isUnsent reports whether the transport is waiting for a connection, and has sent nothing that must not be repeated. It is
-// false for a transport that has no tracing.
+// isUnsent reports whether the transport is waiting for a connection, and has sent nothing that
+// must not be repeated. It is false for a transport that has no tracing.
 func (a *attempt) isUnsent() bool { return a.isConnecting.Load() && !a.hasBegun.Load() }
 
 func (a *attempt) request(isFirst bool) (out *http.Request, err error) {
@@ -141,7 +145,8 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	a.call.setConn(conn)
 }
 
-// isRepeatable reports whether a request may be sent twice, by the rule that [http.Transport] documents.
+// isRepeatable reports whether a request may be sent twice, by the rule that [http.Transport]
+// documents.
 func isRepeatable(r *http.Request) bool {
 	if r.Body != nil && r.Body != http.NoBody && r.GetBody == nil {
 		return false
@@ -155,8 +160,8 @@ func isRepeatable(r *http.Request) bool {
 	return hasKey || hasOldKey
 }
 
-// A singleBody is a body that can be read only once, as in a reverse proxy. A transport closes it when it
-// cannot connect, but the next attempt still needs it.
+// A singleBody is a body that can be read only once, as in a reverse proxy. A transport closes it
+// when it cannot connect, but the next attempt still needs it.
 type singleBody struct{ *attempt }
 
 // Read implements [io.Reader].

@@ -38,8 +38,8 @@ func (c *call) noteData(count int) {
 	}
 }
 
-// disconnect closes the connection. Cancelling is not enough: it does not end an upgraded connection or a blocked write of
-// HTTP/2, and it leaves a dead connection of HTTP/2 in the pool.
+// disconnect closes the connection. Cancelling is not enough: it does not end an upgraded
+// connection or a blocked write of HTTP/2, and it leaves a dead connection of HTTP/2 in the pool.
 func (c *call) disconnect() {
 	if conn := c.conn.Load(); conn != nil {
 		_ = (*conn).Close() // The call has already failed.
@@ -52,7 +52,8 @@ func (c *call) finish() {
 	c.cancel(nil)
 }
 
-// explain returns the real cause if the call was cancelled because its member is down. net/http may report only "canceled".
+// explain returns the real cause if the call was cancelled because its member is down. net/http may
+// report only "canceled".
 func (c *call) explain(err error) error {
 	if cause := context.Cause(c.ctx); errors.Is(cause, errDown) {
 		return cause
@@ -97,7 +98,8 @@ func (b *watchedBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// An upgradedBody is the connection after a switch of protocols. It finishes its call when it is closed.
+// An upgradedBody is the connection after a switch of protocols. It finishes its call when it is
+// closed.
 type upgradedBody struct {
 	io.ReadWriteCloser
 	call *call

@@ -46,7 +46,8 @@ func (s *senders) of(base http.RoundTripper, scheme, service string) http.RoundT
 	return s.secure[service]
 }
 
-// withDefaults returns a copy of a transport, which may be nil, with our values in the fields that it leaves empty.
+// withDefaults returns a copy of a transport, which may be nil, with our values in the fields that
+// it leaves empty.
 func withDefaults(base *http.Transport) *http.Transport {
 	own := &http.Transport{ForceAttemptHTTP2: true, ExpectContinueTimeout: time.Second}
 	if base != nil {
@@ -55,7 +56,8 @@ func withDefaults(base *http.Transport) *http.Transport {
 	own.Proxy = nil // A proxy would get the name of the service, and not the endpoint.
 
 	if own.DialContext == nil && own.Dial == nil { //nolint:staticcheck // DialContext would override a program's deprecated Dial.
-		// The timeout allows for one lost packet, and leaves time to try another endpoint if a machine is off.
+		// The timeout allows for one lost packet, and leaves time to try another endpoint if a
+		// machine is off.
 		own.DialContext = (&net.Dialer{Timeout: 2 * time.Second}).DialContext
 	}
 	own.MaxIdleConnsPerHost = cmp.Or(own.MaxIdleConnsPerHost, 100)
@@ -64,7 +66,8 @@ func withDefaults(base *http.Transport) *http.Transport {
 	return own
 }
 
-// expecting returns a copy of a transport that verifies certificates against the service's name, not the IP address.
+// expecting returns a copy of a transport that verifies certificates against the service's name,
+// not the IP address.
 func expecting(base *http.Transport, service string) *http.Transport {
 	own := clone(base)
 	if own.TLSClientConfig == nil {
@@ -76,7 +79,8 @@ func expecting(base *http.Transport, service string) *http.Transport {
 
 func clone(base *http.Transport) *http.Transport {
 	own := base.Clone()
-	// A base without special settings has switched HTTP/2 on by itself, and the copy still offers it to servers.
+	// A base without special settings has switched HTTP/2 on by itself, and the copy still offers
+	// it to servers.
 	if own.TLSClientConfig != nil && slices.Contains(own.TLSClientConfig.NextProtos, "h2") {
 		own.ForceAttemptHTTP2 = true
 	}

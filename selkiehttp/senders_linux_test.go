@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// silentPort returns a port whose queue is full. It drops further attempts to connect, as a machine without power does.
+// silentPort returns a port whose queue is full. It drops further attempts to connect, as a machine
+// without power does.
 func silentPort(t *testing.T) netip.AddrPort {
 	t.Helper()
 	loopback := [4]byte{127, 0, 0, 1}

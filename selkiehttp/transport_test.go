@@ -43,7 +43,8 @@ func serve(t *testing.T, h http.HandlerFunc) netip.AddrPort {
 	return addrOf(s)
 }
 
-// closedPort returns an address that refuses connections. Its port stays taken, as that of an outgoing connection.
+// closedPort returns an address that refuses connections. Its port stays taken, as that of an
+// outgoing connection.
 func closedPort(t *testing.T) netip.AddrPort {
 	t.Helper()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", serve(t, echo).String())
@@ -194,7 +195,8 @@ func TestOnlyAnIdempotentRequestIsRepeatedElsewhere(t *testing.T) {
 	}
 }
 
-// crashOnce starts a server that counts the requests for /crash, and dies if it gets the first of them.
+// crashOnce starts a server that counts the requests for /crash, and dies if it gets the first of
+// them.
 func crashOnce(t *testing.T, served *atomic.Int32) netip.AddrPort {
 	t.Helper()
 	s := httptest.NewUnstartedServer(nil)

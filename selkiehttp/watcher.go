@@ -13,13 +13,15 @@ import (
 )
 
 const (
-	// reviewInterval is how often the members of open calls are polled. No event says when an endpoint stops being stale.
+	// reviewInterval is how often the members of open calls are polled. No event says when an
+	// endpoint stops being stale.
 	reviewInterval = time.Second
 	// quietGrace is how long a call may be without data once its member is down, because its server
 	// may still work. A review that finds the member alive can come just before the verdict.
 	quietGrace = 10*time.Second + reviewInterval
-	// staleGrace is how long calls go on after their endpoint was last stale. When a node that was cut off is back,
-	// the first member that it hears makes all others look dead until they have returned too.
+	// staleGrace is how long calls go on after their endpoint was last stale. When a node that was
+	// cut off is back, the first member that it hears makes all others look dead until they have
+	// returned too.
 	staleGrace = 30 * time.Second
 )
 
@@ -54,7 +56,8 @@ func (w *watcher) forget(c *call) {
 	delete(w.calls, c)
 }
 
-// review ends the calls that will never be answered, and schedules the next review if any call remains.
+// review ends the calls that will never be answered, and schedules the next review if any call
+// remains.
 func (w *watcher) review(node *selkie.Node) {
 	w.mu.Lock()
 	calls := slices.Collect(maps.Keys(w.calls))
@@ -115,13 +118,15 @@ func findLost(node *selkie.Node, calls []*call) (lost []*call, isInUse map[netip
 	return lost, isInUse
 }
 
-// isSilentAndDown reports whether a member is down and its machine has not responded at all. If only the process
-// died, the OS has closed its connections, so any that remain lead to a server that has outlived its agent.
+// isSilentAndDown reports whether a member is down and its machine has not responded at all. If
+// only the process died, the OS has closed its connections, so any that remain lead to a server
+// that has outlived its agent.
 func isSilentAndDown(m selkie.Member) bool { return m.State == selkie.Down && !m.Gone() }
 
-// mayStillServe reports whether a server may still run at an address although its member is down. That is so if the
-// address is still an endpoint. A drained or failing offer is never an endpoint, so the other endpoints of its
-// service show whether the node may be cut off: it then keeps them although their members are not alive.
+// mayStillServe reports whether a server may still run at an address although its member is down.
+// That is so if the address is still an endpoint. A drained or failing offer is never an endpoint,
+// so the other endpoints of its service show whether the node may be cut off: it then keeps them
+// although their members are not alive.
 func mayStillServe(node *selkie.Node, m selkie.Member, at netip.AddrPort) bool {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel() // Resolve then never waits.

@@ -59,7 +59,8 @@ func (trickle) Read(p []byte) (int, error) {
 	return min(len(p), 10_000), nil
 }
 
-// openCalls are calls of every kind to one server, by their names. Each channel gets the error that ends its call.
+// openCalls are calls of every kind to one server, by their names. Each channel gets the error that
+// ends its call.
 type openCalls map[string]chan error
 
 // keyOf returns a key that belongs to a server.

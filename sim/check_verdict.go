@@ -14,7 +14,8 @@ type suspicion struct {
 	since  swim.Instant // by the clock of the process
 	gone   swim.Instant // when the process had its first refusal
 	closed bool         // it has had both
-	// answered is how many requests of rule 4.7 the process had sent and seen answered when the suspicion began.
+	// answered is how many requests of rule 4.7 the process had sent and seen answered when the
+	// suspicion began.
 	answered int
 }
 
@@ -77,8 +78,9 @@ func (o *oracle) noteRefusals(n *Node) {
 	}
 }
 
-// checkGrace checks the verdict on a member whose process is gone (S41). It needs the grace, or both refusals
-// and the verdict of another member. Within half a round trip it needs both refusals and two accusers.
+// checkGrace checks the verdict on a member whose process is gone (S41). It needs the grace, or
+// both refusals and the verdict of another member. Within half a round trip it needs both refusals
+// and two accusers.
 func (o *oracle) checkGrace(n *Node, known *suspicion, accusers int) {
 	s := &n.seen
 	lasted, grace := s.now.Sub(known.since), s.cfg.RestartGrace
@@ -98,10 +100,12 @@ func (o *oracle) checkGrace(n *Node, known *suspicion, accusers int) {
 	}
 }
 
-// maxStrangerDials is how many members that were never reached a process may dial in a second. Rule 11.7.
+// maxStrangerDials is how many members that were never reached a process may dial in a second.
+// Rule 11.7.
 const maxStrangerDials = 32
 
-// dialled checks that few connections go to addresses that others have only named, and none without held streams (S42).
+// dialled checks that few connections go to addresses that others have only named, and none without
+// held streams (S42).
 func (o *oracle) dialled(n *Node, to ID) {
 	s := &n.seen
 	if !o.w.Watch || n.core.Reached(to) {

@@ -97,7 +97,8 @@ func (s *connections) isCut(a, b *Node) bool {
 	return s.world.isCut(a.number, b.number) || s.world.isCut(b.number, a.number)
 }
 
-// open ends a handshake once both processes can take part in it, and sends the packets that are not too old.
+// open ends a handshake once both processes can take part in it, and sends the packets that are not
+// too old.
 func (s *connections) open(c *connection, from, to *Node) {
 	w := s.world
 	if s.between(from, to) != c {

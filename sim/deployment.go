@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// deployment draws what happens to processes on a good network, one thing at a time. The promises of held streams
-// need such calm times in between. In the last quarter, firewalls refuse all connections.
+// deployment draws what happens to processes on a good network, one thing at a time. The promises
+// of held streams need such calm times in between. In the last quarter, firewalls refuse all
+// connections.
 func (s *planner) deployment() {
 	steps := []func() time.Duration{s.quickRestart, s.restartBesideOlder, s.killHalf, s.killSeed, s.leaveAndEnd, s.resetOnce}
 	s.rng.shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })

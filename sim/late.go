@@ -7,8 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// LateDrivers are nodes whose timer events are late during a whole run. That is a property of their programs and
-// no fault: it is never healed, and the promises apply to these nodes too, with longer time limits.
+// LateDrivers are nodes whose timer events are late during a whole run. That is a property of their
+// programs and no fault: it is never healed, and the promises apply to these nodes too, with longer
+// time limits.
 type LateDrivers struct {
 	Nodes Set `json:",omitzero"` // nil is all
 	// Each event is Steady late, and in addition by a random time up to Jitter.
@@ -63,8 +64,9 @@ func (s *planner) lateDrivers() {
 	s.plan.Late = d
 }
 
-// allowFor lengthens the bounds for drivers whose events are late by up to some time. Each interval of a task grows by
-// that time. A period grows by twice as much, because the end of a probe may need a second event (rule 4.15).
+// allowFor lengthens the bounds for drivers whose events are late by up to some time. Each interval
+// of a task grows by that time. A period grows by twice as much, because the end of a probe may
+// need a second event (rule 4.15).
 func (b *bounds) allowFor(late time.Duration) {
 	b.slow.Period += 2 * late
 	for _, task := range []*swim.Task{&b.slow.Gossip, &b.slow.Announce, &b.slow.AnnounceDown} {

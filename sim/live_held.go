@@ -7,8 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An episode lasts from one instant at which processes start, end or leave, or streams are reset, to the next.
-// The promises of held streams are about the episode after a calm one: all members had agreed for some periods.
+// An episode lasts from one instant at which processes start, end or leave, or streams are reset,
+// to the next. The promises of held streams are about the episode after a calm one: all members had
+// agreed for some periods.
 type episode struct {
 	began     swim.Instant
 	agreed    swim.Instant // since when all members agree; zero if they do not yet
@@ -43,7 +44,8 @@ func (c *reporter) disturb() {
 	w.After(period, poll)
 }
 
-// lasts reports whether nothing has happened since an episode began, and no fault has hit the network or a machine.
+// lasts reports whether nothing has happened since an episode began, and no fault has hit the
+// network or a machine.
 func (c *reporter) lasts(e *episode) bool {
 	p := c.promises
 	return e != nil && c.episode == e && (p.begins == 0 || c.w.now < p.accurate && c.w.now.Sub(p.begins) < p.undisturbed)
@@ -62,7 +64,8 @@ func (w *World) hasOlder() bool {
 // maxKilled is the number of processes that may be killed together for L17.
 const maxKilled = 8
 
-// expectAccusation checks L17: a killed process is accused without a probe, also if its neighbours die with it.
+// expectAccusation checks L17: a killed process is accused without a probe, also if its neighbours
+// die with it.
 func (c *reporter) expectAccusation(n *Node) {
 	if c.episode == nil {
 		return
@@ -87,7 +90,8 @@ func (c *reporter) expectAccusation(n *Node) {
 	c.expectAnnounces(n)
 }
 
-// seedPeriods is the time in which some member announces to a seed that is gone. They do so twice in a period, at random.
+// seedPeriods is the time in which some member announces to a seed that is gone. They do so twice
+// in a period, at random.
 const seedPeriods = 10
 
 // expectAnnounces checks L19: the members go on asking for a seed that was killed.
@@ -108,7 +112,8 @@ func (c *reporter) expectAnnounces(n *Node) {
 	})
 }
 
-// noteRestart checks the first part of L18: no member holds a process down that is back within the grace.
+// noteRestart checks the first part of L18: no member holds a process down that is back within the
+// grace.
 func (c *reporter) noteRestart(n *Node) {
 	p, w, last := c.promises, c.w, c.episode
 	quick := c.expects("L18") && len(last.killed) == 1 && last.killed[0] == n && w.now.Sub(last.began) <= p.quickRestart(w.hasOlder())
@@ -130,8 +135,9 @@ func (c *reporter) checkRestarted() {
 	}
 }
 
-// checkGone checks L18 for a notification of a suspicion or a down. Its second part: a leave is not taken for a crash.
-// Only a member that gossip has missed may suspect the process, when its probe has had no ack for a round trip.
+// checkGone checks L18 for a notification of a suspicion or a down. Its second part: a leave is not
+// taken for a crash. Only a member that gossip has missed may suspect the process, when its probe
+// has had no ack for a round trip.
 func (c *reporter) checkGone(n, m *Node, note *swim.Notification[ID]) {
 	e, p := c.episode, c.promises
 	if !c.lasts(e) {
@@ -180,8 +186,9 @@ func (p *promises) promiseHeld(cfg swim.Config) {
 	p.about["L17"].Bound = cfg.RoundTrip/4 + (1+4*maxKilled)*p.delay
 }
 
-// quickRestart returns the longest time after which a new process is known everywhere before the grace ends. The last
-// notice must reach it. Older members have no grace, so there it must be back before anybody dials.
+// quickRestart returns the longest time after which a new process is known everywhere before the
+// grace ends. The last notice must reach it. Older members have no grace, so there it must be back
+// before anybody dials.
 func (p *promises) quickRestart(withOlder bool) time.Duration {
 	cfg := &p.bounds.slow
 	limit := max(cfg.RestartGrace/2, cfg.RestartGrace-cfg.RoundTrip/4)

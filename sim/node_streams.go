@@ -6,7 +6,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// heldStreams are the streams of a process with [swim.Config.HoldStreams]. It treats them as package selkie does.
+// heldStreams are the streams of a process with [swim.Config.HoldStreams]. It treats them as
+// package selkie does.
 type heldStreams struct {
 	on    bool
 	self  ID           // the identity to which they belong
@@ -90,7 +91,8 @@ func (n *Node) takeStream(e *streamEnd) {
 	}
 }
 
-// announceEnd ends a stream, and says so on it first. A member that leaves sends its header with that.
+// announceEnd ends a stream, and says so on it first. A member that leaves sends its header with
+// that.
 func (n *Node) announceEnd(e *streamEnd, leaves bool) {
 	n.closeStream(e)
 	if e.other == nil {
@@ -153,8 +155,8 @@ func (n *Node) handleStream(with ID, event swim.StreamEvent) {
 	n.exit(nil)
 }
 
-// passOnOlder offers the core the older members that are known, while it has none. It names the one that the core
-// has on all streams.
+// passOnOlder offers the core the older members that are known, while it has none. It names the one
+// that the core has on all streams.
 func (n *Node) passOnOlder() {
 	s := &n.streams
 	if s.older != (ID{}) {

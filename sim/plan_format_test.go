@@ -36,7 +36,8 @@ func describeFormat(path string, t reflect.Type, seen map[reflect.Type]string) (
 	return lines
 }
 
-// Programs save a Plan with encoding/json, so its fields, and those of the types in it, are a file format.
+// Programs save a Plan with encoding/json, so its fields, and those of the types in it, are a file
+// format.
 func TestChangeOfTheAPIDoesNotChangePlanFiles(t *testing.T) {
 	const file = "testdata/plan-format.txt"
 	got := strings.Join(describeFormat("Bug", reflect.TypeFor[Bug](), map[reflect.Type]string{}), "\n") + "\n"

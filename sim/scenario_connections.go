@@ -6,8 +6,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A cluster that is too large for a full mesh runs over TLS. Each member talks to only a few others, and still
-// failures must be found, and partitions must heal. Rules 12.1, 12.2, 12.3, 12.4 and 12.5.
+// A cluster that is too large for a full mesh runs over TLS. Each member talks to only a few
+// others, and still failures must be found, and partitions must heal. Rules 12.1, 12.2, 12.3, 12.4
+// and 12.5.
 var fewConnections = script{
 	name:    "few-connections",
 	text:    "A hundred members need a handshake for each connection. They make few (L20), accuse nobody for a slow one (L21), find hung members, and heal partitions (L22).",

@@ -6,7 +6,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A streamEnd is one side of a held stream. What it sends arrives in order, and is sent again until it does.
+// A streamEnd is one side of a held stream. What it sends arrives in order, and is sent again until
+// it does.
 type streamEnd struct {
 	n      *Node
 	epoch  uint32 // of the process
@@ -42,7 +43,8 @@ func (e *streamEnd) transmit(do func(), resend time.Duration) {
 	w.At(to.lastArrival, func() { to.deliver(do) })
 }
 
-// deliver has the process at this side call a function as soon as it is free, unless the side is closed by then.
+// deliver has the process at this side call a function as soon as it is free, unless the side is
+// closed by then.
 func (e *streamEnd) deliver(do func()) {
 	n := e.n
 	ev := queuedEvent{cause: n.world.step, kind: queuedStream, node: n, do: func() {
@@ -61,8 +63,8 @@ func (e *streamEnd) deliver(do func()) {
 	}
 }
 
-// carriesStreams reports whether the machine sends and receives segments. A dead one breaks no stream: the other
-// side learns of the end by a keep-alive, once the machine is back.
+// carriesStreams reports whether the machine sends and receives segments. A dead one breaks no
+// stream: the other side learns of the end by a keep-alive, once the machine is back.
 func (n *Node) carriesStreams() bool {
 	return n.kernel() != KernelSilent && !n.clock.stopped && !n.firewall.rejects()
 }

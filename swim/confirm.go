@@ -1,14 +1,16 @@
 package swim
 
-// No witness accuses a frozen process, because its machine accepts connections. Its timeout therefore falls only as
-// other members probe it, and in a small cluster nearly all of them have to. This file makes them do so in time.
-// Rule 3.12.
+// No witness accuses a frozen process, because its machine accepts connections. Its timeout
+// therefore falls only as other members probe it, and in a small cluster nearly all of them have
+// to. This file makes them do so in time. Rule 3.12.
 
-// maxQuickCluster is the greatest number of members for which the shortest suspicion timeout does not grow.
+// maxQuickCluster is the greatest number of members for which the shortest suspicion timeout does
+// not grow.
 const maxQuickCluster = 10
 
-// confirmsQuickly reports whether suspects are probed out of turn. That holds in a small cluster, unless
-// [Config.SuspicionFactor] was raised to ask for more tolerance than [Config.LongestPause] gives.
+// confirmsQuickly reports whether suspects are probed out of turn. That holds in a small cluster,
+// unless [Config.SuspicionFactor] was raised to ask for more tolerance than [Config.LongestPause]
+// gives.
 func (t *suspicions[ID, Addr]) confirmsQuickly() bool {
 	if t.members.numActive() >= maxQuickCluster || t.cfg.LongestPause == Off {
 		return false
@@ -35,8 +37,8 @@ func (t *suspicions[ID, Addr]) nextToConfirm() (slot uint32, found bool) {
 	return none, false
 }
 
-// askForConfirmations tells all alive members of a suspicion of a frozen process that our probe has begun. A member
-// that gossip missed would start its timeout late.
+// askForConfirmations tells all alive members of a suspicion of a frozen process that our probe has
+// begun. A member that gossip missed would start its timeout late.
 func (d *detector[ID, Addr]) askForConfirmations(suspect uint32) {
 	if !d.suspicions.confirmsQuickly() || !d.suspicions.lacksConfirmations(d.members.at(suspect)) {
 		return

@@ -23,7 +23,8 @@ func (g *rig) introduceAll(forGossip bool) int {
 	return len(g.introductions.list)
 }
 
-// answerLate lets all open introductions be answered after some time, in which many other packets come.
+// answerLate lets all open introductions be answered after some time, in which many other packets
+// come.
 func (g *rig) answerLate(took time.Duration) {
 	g.wait(took)
 	for range busyPackets {

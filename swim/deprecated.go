@@ -33,10 +33,10 @@ func (s *State) UnmarshalJSON(text []byte) error {
 // isStable reports whether the digest is stable, under either name of the field.
 func (d Digest) isStable() bool { return d.Stable || d.Settled }
 
-// Clone returns a core in the same state. The two share only the codec, the broadcast handler and the
-// functions of [Core.Believe] and [Core.UseConnections].
-// Outstanding timer events are outstanding for the clone, too. It draws
-// from rnd: if that is in the same state as the original's, both act alike.
+// Clone returns a core in the same state. The two share only the codec, the broadcast handler and
+// the functions of [Core.Believe] and [Core.UseConnections]. Outstanding timer events are
+// outstanding for the clone, too. It draws from rnd: if that is in the same state as the
+// original's, both act alike.
 //
 // Deprecated: Give a new core the same inputs and seed, or pass [Core.State] to its [Core.Apply].
 func (c *Core[ID, Addr]) Clone(rnd *rand.Rand) *Core[ID, Addr] {
@@ -162,7 +162,8 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.leaver.detector = &c.detector
 }
 
-// unshare gives a copied core memory of its own. TestCloneSharesNoMemory names a field that is missing.
+// unshare gives a copied core memory of its own. TestCloneSharesNoMemory names a field that is
+// missing.
 func (c *Core[ID, Addr]) unshare() {
 	c.in = Packet[ID]{}
 	c.ids.buf = nil

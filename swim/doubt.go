@@ -2,14 +2,15 @@ package swim
 
 import "iter"
 
-// A member that was away does not know which of its peers still exist, and the others may have forgotten those that do
-// not. This file keeps its old records from becoming news. Section 13.
+// A member that was away does not know which of its peers still exist, and the others may have
+// forgotten those that do not. This file keeps its old records from becoming news. Section 13.
 
-// Doubt marks all active and unconfirmed members as *doubted*. Call it after [Core.Apply] of a saved state, and after
-// the process was suspended for a long time.
+// Doubt marks all active and unconfirmed members as *doubted*. Call it after [Core.Apply] of a
+// saved state, and after the process was suspended for a long time.
 //
-// A doubted member stays as it is for the owner, and is probed as before. But no other member is told about it until it
-// sends a packet, or a record other than a verdict arrives from another member or through [Core.Apply].
+// A doubted member stays as it is for the owner, and is probed as before. But no other member is
+// told about it until it sends a packet, or a record other than a verdict arrives from another
+// member or through [Core.Apply].
 func (c *Core[ID, Addr]) Doubt(rt Runtime[ID]) {
 	c.begin(rt)
 	defer c.end()
@@ -22,8 +23,8 @@ func (c *Core[ID, Addr]) Doubt(rt Runtime[ID]) {
 	c.finish()
 }
 
-// Doubted yields the members that [Core.Doubt] has marked and that were neither confirmed nor dismissed since, as the
-// owner was told of them. The core must not be changed meanwhile.
+// Doubted yields the members that [Core.Doubt] has marked and that were neither confirmed nor
+// dismissed since, as the owner was told of them. The core must not be changed meanwhile.
 func (c *Core[ID, Addr]) Doubted() iter.Seq[Member[ID]] {
 	return func(yield func(Member[ID]) bool) {
 		for _, r := range c.members.each {
@@ -34,12 +35,12 @@ func (c *Core[ID, Addr]) Doubted() iter.Seq[Member[ID]] {
 	}
 }
 
-// Dismiss ends the membership of a doubted member without waiting for its probes to fail, and reports whether the
-// member was doubted. If it was active, the owner gets a [NotifyDown] with the state Left if hasLeft is set, and
-// otherwise Down.
+// Dismiss ends the membership of a doubted member without waiting for its probes to fail, and
+// reports whether the member was doubted. If it was active, the owner gets a [NotifyDown] with the
+// state Left if hasLeft is set, and otherwise Down.
 //
-// This is not a verdict, and no other member hears of it. The address is contacted like that of any lost member, and the
-// member is back as soon as it answers or another one lists it.
+// This is not a verdict, and no other member hears of it. The address is contacted like that of any
+// lost member, and the member is back as soon as it answers or another one lists it.
 func (c *Core[ID, Addr]) Dismiss(id ID, hasLeft bool, rt Runtime[ID]) (wasDoubted bool) {
 	c.begin(rt)
 	defer c.end()
@@ -57,8 +58,9 @@ func (r *record[ID]) isDoubted() bool { return r.flags&isDoubted != 0 }
 // isDismissed reports whether a record is a tombstone that only stands for an address to try.
 func (r *record[ID]) isDismissed() bool { return r.isDoubted() && !r.state.Active() }
 
-// mayBeSent reports whether another member may get a record. A doubted one is no news to a member that has asked for a
-// probe of it, so two members that only remember it can still confirm each other's suspicion. Rule 13.1.
+// mayBeSent reports whether another member may get a record. A doubted one is no news to a member
+// that has asked for a probe of it, so two members that only remember it can still confirm each
+// other's suspicion. Rule 13.1.
 func (r *record[ID]) mayBeSent(isAskedFor bool) bool {
 	return !r.isDoubted() || isAskedFor && !r.isDismissed()
 }
@@ -88,8 +90,8 @@ func (m *merger[ID, Addr]) dismiss(slot uint32, r *record[ID], hasLeft bool) {
 	m.addTombstone(slot, r, Down, 0)
 }
 
-// confirm ends the doubt about a member of which a record has arrived. A dismissed member needs no refutation to come
-// back, because nobody has accused it. Rules 13.2 and 13.3.
+// confirm ends the doubt about a member of which a record has arrived. A dismissed member needs no
+// refutation to come back, because nobody has accused it. Rules 13.2 and 13.3.
 func (m *merger[ID, Addr]) confirm(slot uint32, r *record[ID], u *Update[ID], o origin) {
 	if o.accuses && u.State == Suspect {
 		return // The witness may only remember it too.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// returnWithGhosts returns a cluster in which b runs alone, and a has just returned with its memory of b and some dead
-// members.
+// returnWithGhosts returns a cluster in which b runs alone, and a has just returned with its memory
+// of b and some dead members.
 func returnWithGhosts(t *testing.T, ghosts int) *cluster {
 	t.Helper()
 	c := newCluster(t, Config{}, "a", "b")

@@ -61,7 +61,8 @@ func (h highScores) Receive(item []byte, _ swim.ID) (key swim.Key, spread bool, 
 	return key, true, nil
 }
 
-// A handler gets the member's own payloads and those that arrive. It decides which are new, and which replace each other.
+// A handler gets the member's own payloads and those that arrive. It decides which are new, and
+// which replace each other.
 func ExampleBroadcastHandler() {
 	core, err := swim.NewWithHandler(exampleID("10.0.0.2:7946"), swim.LAN(10), swim.Compact(), rand.New(rand.NewPCG(1, 2)), highScores{})
 	if err != nil {

@@ -36,7 +36,8 @@ func (t *suspicions[ID, Addr]) grace() time.Duration {
 	return max(t.cfg.RestartGrace-t.olderDelay(), 0)
 }
 
-// shortenIfClosed ends the wait for a refutation that cannot come, once a second member accuses. Rule 11.3.
+// shortenIfClosed ends the wait for a refutation that cannot come, once a second member accuses.
+// Rule 11.3.
 func (t *suspicions[ID, Addr]) shortenIfClosed(s *suspicion[ID, Addr]) {
 	if s.closed && s.proof == ProofRefused && s.n >= verdictAccusers {
 		s.proven = min(s.proven, t.grace())
@@ -46,8 +47,8 @@ func (t *suspicions[ID, Addr]) shortenIfClosed(s *suspicion[ID, Addr]) {
 	}
 }
 
-// noteJudge notes who says that a process is gone for good. If gossip of the suspicion came late, a grace of our own
-// would double the time. Rule 11.4.
+// noteJudge notes who says that a process is gone for good. If gossip of the suspicion came late, a
+// grace of our own would double the time. Rule 11.4.
 func (t *suspicions[ID, Addr]) noteJudge(s *suspicion[ID, Addr], u *Update[ID]) {
 	if t.watchesStreams() && u.State == Down && u.Proof == ProofRefused && s.judges.agree(t.in.Header.Src) {
 		s.hadGrace = true
@@ -70,8 +71,8 @@ func (t *suspicions[ID, Addr]) isClosed(r *record[ID]) bool {
 // maxStrangerDials is how many members that were never reached are dialled in a second.
 const maxStrangerDials = 32
 
-// dialAnyway tests the port of a member, and reports whether it does. If we hold streams, that may be one that was
-// never reached. Rule 11.7.
+// dialAnyway tests the port of a member, and reports whether it does. If we hold streams, that may
+// be one that was never reached. Rule 11.7.
 func (t *suspicions[ID, Addr]) dialAnyway(r *record[ID]) bool {
 	if !r.isReached() && (!t.watchesStreams() || !t.strangerDials.allow(t.now, maxStrangerDials)) {
 		return false

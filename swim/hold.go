@@ -15,7 +15,8 @@ const (
 	StreamOpened StreamEvent = iota + 1
 	// StreamEnded: our stream to that member has not opened, or has ended for any reason.
 	StreamEnded
-	// StreamBroken: a stream that either side had opened has ended, and the other side had not announced that.
+	// StreamBroken: a stream that either side had opened has ended, and the other side had not
+	// announced that.
 	StreamBroken
 )
 
@@ -33,14 +34,16 @@ func (e StreamEvent) String() string {
 	}
 }
 
-// Held returns the member to which the driver should hold an idle stream now, if [Config.HoldStreams] is set.
-// Each input may change it. The driver then announces the end of its last stream, and opens the next.
+// Held returns the member to which the driver should hold an idle stream now, if
+// [Config.HoldStreams] is set. Each input may change it. The driver then announces the end of its
+// last stream, and opens the next.
 func (c *Core[ID, Addr]) Held() (to ID, ok bool) {
 	return c.holds.target.id, c.holds.target.isDue && c.self.isActive()
 }
 
-// HandleStream takes what has happened to a held stream. A stream of ours that breaks is StreamBroken, and then
-// StreamEnded. One that the driver has ended because [Core.Held] changed is not reported.
+// HandleStream takes what has happened to a held stream. A stream of ours that breaks is
+// StreamBroken, and then StreamEnded. One that the driver has ended because [Core.Held] changed is
+// not reported.
 func (c *Core[ID, Addr]) HandleStream(with ID, event StreamEvent, rt Runtime[ID]) {
 	c.begin(rt)
 	defer c.end()
@@ -50,11 +53,12 @@ func (c *Core[ID, Addr]) HandleStream(with ID, event StreamEvent, rt Runtime[ID]
 	c.finish()
 }
 
-// NoteOlder notes that a member does not know of [Config.RestartGrace], as those of release 0.2. It does nothing if the
-// member is not active, or if [Core.Older] has one already.
+// NoteOlder notes that a member does not know of [Config.RestartGrace], as those of release 0.2. It
+// does nothing if the member is not active, or if [Core.Older] has one already.
 func (c *Core[ID, Addr]) NoteOlder(id ID) { c.suspicions.noteOlder(id) }
 
-// Older returns a member of [Core.NoteOlder] while it is active. Drivers pass it on over their held streams.
+// Older returns a member of [Core.NoteOlder] while it is active. Drivers pass it on over their held
+// streams.
 func (c *Core[ID, Addr]) Older() (id ID, ok bool) { return c.suspicions.older, c.suspicions.hasOlder() }
 
 // holdsStreams reports whether rules 11.1 and 11.6 apply, on which the other members rely.
@@ -65,8 +69,8 @@ func (e *env[ID]) watchesStreams() bool {
 	return e.holdsStreams() && !e.cfg.IgnoreRefusals && e.cfg.LongestPause != Off
 }
 
-// holds decides to which member the driver holds a stream, and what follows if a stream breaks. The system closes
-// the streams of a process that ends, so both sides learn of that at once.
+// holds decides to which member the driver holds a stream, and what follows if a stream breaks. The
+// system closes the streams of a process that ends, so both sides learn of that at once.
 type holds[ID Identity[ID, Addr], Addr comparable] struct {
 	*env[ID]
 	members       *members[ID, Addr]
@@ -101,8 +105,8 @@ type portTest[ID any] struct {
 	isGuess bool // nothing speaks against the member but the death of the one before it
 }
 
-// testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams before its
-// port, so all steps but the last are dials. Their results count until the last one.
+// testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams
+// before its port, so all steps but the last are dials. Their results count until the last one.
 var testSteps = [...]time.Duration{0, 1, 4, 16, 80}
 
 const (
@@ -118,8 +122,8 @@ func (t *portTest[ID]) dueOf(step int, roundTrip time.Duration) Instant {
 	return t.begin.Add(roundTrip * testSteps[step] / 64)
 }
 
-// follow ends an input. It chooses the next member on the ring. If the last one is gone, others may have died with
-// it, and nobody else watches the next one. Rules 11.1 and 11.5.
+// follow ends an input. It chooses the next member on the ring. If the last one is gone, others may
+// have died with it, and nobody else watches the next one. Rules 11.1 and 11.5.
 func (h *holds[ID, Addr]) follow() {
 	if !h.holdsStreams() || !h.self.isActive() {
 		h.target = holdTarget[ID]{}
@@ -146,21 +150,22 @@ func (h *holds[ID, Addr]) follow() {
 	h.target.isDue = r.isReached() && h.now >= h.target.retry
 }
 
-// mayBeGone reports whether the process of a member is gone, or others suspect it while we are finding that out.
+// mayBeGone reports whether the process of a member is gone, or others suspect it while we are
+// finding that out.
 func (h *holds[ID, Addr]) mayBeGone(r *record[ID]) bool {
 	return h.suspicions.proofOf(r) == ProofRefused || r.state == Suspect && h.findTest(r) >= 0
 }
 
-// introduce introduces us to the next member on the ring, if it was never reached. Only timers call it: the packet
-// that names the member must cause no other. Rules 9.2 and 11.1.
+// introduce introduces us to the next member on the ring, if it was never reached. Only timers call
+// it: the packet that names the member must cause no other. Rules 9.2 and 11.1.
 func (h *holds[ID, Addr]) introduce() {
 	if slot, active := h.members.activeSlot(h.target.id); active && h.target.known {
 		h.introductions.introduce(slot, false)
 	}
 }
 
-// mayBeTarget reports whether a member need not be skipped. A suspect keeps its stream: it may be paused, and
-// be killed for that.
+// mayBeTarget reports whether a member need not be skipped. A suspect keeps its stream: it may be
+// paused, and be killed for that.
 func (h *holds[ID, Addr]) mayBeTarget(r *record[ID]) bool {
 	return r.state == Alive || r.id == h.target.id && h.target.isOpen && h.suspicions.proofOf(r) != ProofRefused
 }
@@ -186,9 +191,9 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 	}
 }
 
-// noteGone tells the next member on the ring of a member whose machine has just refused us. Gossip misses a member
-// now and then, which would know only seconds later. Without an open stream the next one may be dead too, and would
-// use up the transmissions of the news. Rule 11.9.
+// noteGone tells the next member on the ring of a member whose machine has just refused us. Gossip
+// misses a member now and then, which would know only seconds later. Without an open stream the
+// next one may be dead too, and would use up the transmissions of the news. Rule 11.9.
 func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
 	h.planCalls(r)
 	if next, active := h.members.activeSlot(h.target.id); active && h.target.isOpen {
@@ -196,8 +201,8 @@ func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
 	}
 }
 
-// repeatNews tells the next member, whose stream has just opened, of the dead before it. We may be the only one that
-// has tested them, and our gossip may have gone to other dead members. Rule 11.9.
+// repeatNews tells the next member, whose stream has just opened, of the dead before it. We may be
+// the only one that has tested them, and our gossip may have gone to other dead members. Rule 11.9.
 func (h *holds[ID, Addr]) repeatNews(next *record[ID]) {
 	var dead []uint32
 	for _, t := range h.tests {
@@ -212,8 +217,8 @@ func (h *holds[ID, Addr]) repeatNews(next *record[ID]) {
 	}
 }
 
-// test begins to test the port of a member. Older members would declare it down too soon, so they must not hear of
-// it earlier than from a probe. Rules 11.2 and 11.6.
+// test begins to test the port of a member. Older members would declare it down too soon, so they
+// must not hear of it earlier than from a probe. Rules 11.2 and 11.6.
 func (h *holds[ID, Addr]) test(r *record[ID], isGuess bool) {
 	if !h.watchesStreams() {
 		return
@@ -245,8 +250,9 @@ func (h *holds[ID, Addr]) isTesting(r *record[ID]) bool {
 	return i >= 0 && h.tests[i].step > 0
 }
 
-// needsBothRefusals reports whether a refused connection alone says nothing against a member. Where firewalls
-// refuse connections, one death would otherwise make suspects of the whole ring. Rule 11.5.
+// needsBothRefusals reports whether a refused connection alone says nothing against a member. Where
+// firewalls refuse connections, one death would otherwise make suspects of the whole ring.
+// Rule 11.5.
 func (h *holds[ID, Addr]) needsBothRefusals(r *record[ID]) bool {
 	return r.state == Alive && h.isTesting(r) && h.tests[h.findTest(r)].isGuess
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A seedCall is an announce to a seed whose process is gone. A first member finds nobody after a restart, so it has
-// to be found within its grace.
+// A seedCall is an announce to a seed whose process is gone. A first member finds nobody after a
+// restart, so it has to be found within its grace.
 type seedCall[ID any] struct {
 	id ID
 	at Instant
@@ -15,12 +15,13 @@ type seedCall[ID any] struct {
 const (
 	// maxSeedCalls bounds holds.calls. Further seeds are not called.
 	maxSeedCalls = 16
-	// lastCall is how long before the end of a grace the last call is made, unless the grace is short.
+	// lastCall is how long before the end of a grace the last call is made, unless the grace is
+	// short.
 	lastCall = 125 * time.Millisecond
 )
 
-// planCalls plans the calls of a member whose stream has just broken, or whose machine has just refused us, if it is
-// a seed: halfway through its grace, and just before the end. Rule 11.8.
+// planCalls plans the calls of a member whose stream has just broken, or whose machine has just
+// refused us, if it is a seed: halfway through its grace, and just before the end. Rule 11.8.
 func (h *holds[ID, Addr]) planCalls(r *record[ID]) {
 	h.calls = slices.DeleteFunc(h.calls, func(c seedCall[ID]) bool { return c.id == r.id })
 	grace := h.suspicions.grace()

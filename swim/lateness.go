@@ -2,15 +2,16 @@ package swim
 
 import "time"
 
-// lateness tells a pause of the process from a driver whose timer events are always late. Rule 4.15.
+// lateness tells a pause of the process from a driver whose timer events are always late.
+// Rule 4.15.
 //
-// A pause voids the running probe and moves all deadlines, so a core that took every late event for a pause
-// would never find a death. Therefore each pause that closely follows another one doubles how late an event may
-// be. The limit falls again when the events no longer need it.
+// A pause voids the running probe and moves all deadlines, so a core that took every late event for
+// a pause would never find a death. Therefore each pause that closely follows another one doubles
+// how late an event may be. The limit falls again when the events no longer need it.
 //
-// A busy member of a large cluster is the exception. Its lateness is probably caused by the load, as in a mass
-// join, and pauses shed load because they put off all tasks. So a limited number of its pauses leave the limit as
-// it is.
+// A busy member of a large cluster is the exception. Its lateness is probably caused by the load,
+// as in a mass join, and pauses shed load because they put off all tasks. So a limited number of
+// its pauses leave the limit as it is.
 type lateness struct {
 	doublings  int           // of Config.StallLimit
 	closeUntil Instant       // a pause that begins before this follows the last one closely
@@ -24,16 +25,17 @@ type lateness struct {
 }
 
 const (
-	// closePauses is within how many probe periods a pause follows another one closely. So in the long run,
-	// there is a whole probe between any two pauses.
+	// closePauses is within how many probe periods a pause follows another one closely. So in the
+	// long run, there is a whole probe between any two pauses.
 	closePauses = 2
-	// latenessWindow is after how many probe periods the limit is lowered to what their events needed.
+	// latenessWindow is after how many probe periods the limit is lowered to what their events
+	// needed.
 	latenessWindow = 8
 	// maxDoublings keeps the limit far from an overflow.
 	maxDoublings = 30
 
-	// A member that knows busyMembers and receives busyPackets in one period is busy for busyPeriods. An idle one
-	// receives two or three.
+	// A member that knows busyMembers and receives busyPackets in one period is busy for
+	// busyPeriods. An idle one receives two or three.
 	busyMembers = 64
 	busyPackets = 20
 	busyPeriods = 16
@@ -54,7 +56,8 @@ func (l *lateness) noteEvent(late, stallLimit time.Duration) (isPause bool) {
 
 func (l *lateness) isBusy(now Instant) bool { return now < l.busyUntil }
 
-// notePause raises the limit if a pause follows the last one closely. period is the present time between two probes.
+// notePause raises the limit if a pause follows the last one closely. period is the present time
+// between two probes.
 func (l *lateness) notePause(began, ended Instant, period time.Duration) {
 	switch {
 	case l.isBusy(ended) && l.excused < maxExcused:
@@ -65,8 +68,9 @@ func (l *lateness) notePause(began, ended Instant, period time.Duration) {
 	l.closeUntil = ended.Add(multiple(period, closePauses))
 }
 
-// notePacket counts a packet in a cluster of at least busyMembers. A member that becomes busy returns to the configured
-// limit, because the same load may have raised it. period is [Config.Period].
+// notePacket counts a packet in a cluster of at least busyMembers. A member that becomes busy
+// returns to the configured limit, because the same load may have raised it. period is
+// [Config.Period].
 func (l *lateness) notePacket(now Instant, period time.Duration) {
 	if now.Sub(l.countedSince) > period {
 		l.countedSince = now

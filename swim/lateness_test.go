@@ -132,8 +132,8 @@ func TestOccasionalPausesAreAllNoticedAndDoNotHideADeath(t *testing.T) {
 	}
 }
 
-// Rules 4.15 and 11.5: behind a firewall that refuses all connections, a test that ended with its last dial would
-// take the result for the death of a member that it has only guessed at.
+// Rules 4.15 and 11.5: behind a firewall that refuses all connections, a test that ended with its
+// last dial would take the result for the death of a member that it has only guessed at.
 func TestLateTestOfAPortWaitsForItsLastResult(t *testing.T) {
 	c, ring := newHolder(t, Config{})
 	guessed := c.recordOf(ring[1].name)
@@ -146,7 +146,8 @@ func TestLateTestOfAPortWaitsForItsLastResult(t *testing.T) {
 	c.wantMember(ring[1].name, ring[1].name+" alive 0")
 }
 
-// Rules 4.15 and 11.2: a test that took one step with each late event would go on dialling long after its stream broke.
+// Rules 4.15 and 11.2: a test that took one step with each late event would go on dialling long
+// after its stream broke.
 func TestLateTestOfAPortSkipsTheDialsThatItHasMissed(t *testing.T) {
 	c, ring := newHolder(t, Config{})
 	c.HandleStream(ring[0], StreamBroken, c.out)
@@ -162,7 +163,8 @@ func TestLateTestOfAPortSkipsTheDialsThatItHasMissed(t *testing.T) {
 	}
 }
 
-// Rule 4.15: without their pauses, 400 members that joined at once on two cores needed three times as long.
+// Rule 4.15: without their pauses, 400 members that joined at once on two cores needed three times
+// as long.
 func TestOnlyTheFirstPausesOfABusyMemberLeaveTheLimitAsItIs(t *testing.T) {
 	const stall = time.Second / 4
 	var l lateness

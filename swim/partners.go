@@ -6,12 +6,14 @@ import (
 	"time"
 )
 
-// UseConnections tells the core that its packets travel over connections, which are expensive to open; nil ends that.
-// With [Config.HoldStreams] and more than 40 members, the core then talks to only a few of them, and waits up to ten
-// seconds for a handshake before it takes a member for silent.
+// UseConnections tells the core that its packets travel over connections, which are expensive to
+// open; nil ends that. With [Config.HoldStreams] and more than 40 members, the core then talks to
+// only a few of them, and waits up to ten seconds for a handshake before it takes a member for
+// silent.
 //
-// hadHandshake reports whether a handshake with a member is running, or has succeeded within the given time. A
-// handshake begins when the member's machine accepts the connection. The function must not call the core.
+// hadHandshake reports whether a handshake with a member is running, or has succeeded within the
+// given time. A handshake begins when the member's machine accepts the connection. The function
+// must not call the core.
 func (c *Core[ID, Addr]) UseConnections(hadHandshake func(with ID, within time.Duration) bool) {
 	c.hadHandshake = hadHandshake
 }
@@ -23,7 +25,8 @@ const (
 	maxPartners, maxGuests = 5, 12
 	// rotationPeriods is the mean number of periods after which the oldest partner is replaced.
 	rotationPeriods = 64
-	// guestPeriods is how long a guest stays one. A healthy member probes each partner three times in that time.
+	// guestPeriods is how long a guest stays one. A healthy member probes each partner three times
+	// in that time.
 	guestPeriods = 6 * maxPartners
 	// censusPeriods is how many periods lie between two censuses.
 	censusPeriods = 8
@@ -38,8 +41,8 @@ func (m *members[ID, Addr]) savesConnections() bool {
 	return m.hadHandshake != nil && m.numActive() >= maxFullMesh && m.holdsStreams()
 }
 
-// partners decides which members we talk to if each costs a connection. These are our circle: the partners that we
-// have chosen, the guests that have chosen us, and the next member on the ring.
+// partners decides which members we talk to if each costs a connection. These are our circle: the
+// partners that we have chosen, the guests that have chosen us, and the next member on the ring.
 type partners[ID Identity[ID, Addr], Addr comparable] struct {
 	*env[ID]
 	members    *members[ID, Addr]
@@ -60,9 +63,9 @@ type dated[ID any] struct {
 	at Instant
 }
 
-// renew drops the partners that have failed, and now and then the oldest. It adds one at a time, so that a mass join
-// does not ask for all its handshakes at once. After a failed probe it fills all places, because many members may
-// be gone. It returns the partners. Rule 12.1.
+// renew drops the partners that have failed, and now and then the oldest. It adds one at a time, so
+// that a mass join does not ask for all its handshakes at once. After a failed probe it fills all
+// places, because many members may be gone. It returns the partners. Rule 12.1.
 func (p *partners[ID, Addr]) renew() []ID {
 	p.chosen = slices.DeleteFunc(p.chosen, p.hasFailed)
 	if slices.ContainsFunc(p.chosen, func(id ID) bool { return p.hadHandshake(id, 0) }) {
@@ -85,8 +88,8 @@ func (p *partners[ID, Addr]) renew() []ID {
 	return p.chosen
 }
 
-// takeCensus marks the members that have been alive for some periods, if that is due. We never talk to most of
-// them, but others would have accused a member that was made up. Rule 12.5.
+// takeCensus marks the members that have been alive for some periods, if that is due. We never talk
+// to most of them, but others would have accused a member that was made up. Rule 12.5.
 func (p *partners[ID, Addr]) takeCensus() {
 	if p.now < p.censusDue {
 		return
@@ -103,7 +106,8 @@ func (p *partners[ID, Addr]) takeCensus() {
 	}
 }
 
-// takesNotices reports whether a member may be told that it is suspected or down, however often that was in vain.
+// takesNotices reports whether a member may be told that it is suspected or down, however often
+// that was in vain.
 func (r *record[ID]) takesNotices() bool { return r.isReached() || r.flags&isEstablished != 0 }
 
 // hasFailed reports whether a member is no longer active, or has not answered us.
@@ -112,8 +116,8 @@ func (p *partners[ID, Addr]) hasFailed(id ID) bool {
 	return !active || p.suspicions.weAccuse(p.members.at(slot))
 }
 
-// noteRequest makes the sender of a ping or an announce a guest. Without guests, a member that nobody has chosen yet
-// would get gossip from only one other. Rule 12.2.
+// noteRequest makes the sender of a ping or an announce a guest. Without guests, a member that
+// nobody has chosen yet would get gossip from only one other. Rule 12.2.
 func (p *partners[ID, Addr]) noteRequest(h *Header[ID]) {
 	if p.hadHandshake == nil || h.Message != MessagePing && h.Message != MessageAnnounce {
 		return
@@ -166,13 +170,15 @@ func (p *partners[ID, Addr]) next() (slot uint32, found bool) {
 	return none, false
 }
 
-// wasConnecting reports whether a packet that was sent at an instant may have had to wait for a handshake.
+// wasConnecting reports whether a packet that was sent at an instant may have had to wait for a
+// handshake.
 func (m *members[ID, Addr]) wasConnecting(to ID, sent Instant) bool {
 	return m.savesConnections() && m.hadHandshake(to, m.now.Sub(sent))
 }
 
-// excuse reports whether a handshake explains why a member has not answered a packet. The machine of a hung process
-// accepts one connection after another, so the excuse lasts only for a time. Rule 12.4.
+// excuse reports whether a handshake explains why a member has not answered a packet. The machine
+// of a hung process accepts one connection after another, so the excuse lasts only for a time.
+// Rule 12.4.
 func (p *partners[ID, Addr]) excuse(id ID, sent Instant) bool {
 	if !p.members.wasConnecting(id, sent) {
 		return false

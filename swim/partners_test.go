@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A connectedRig is a rig whose packets travel over connections. It has reached the members maa, mab and so on.
+// A connectedRig is a rig whose packets travel over connections. It has reached the members maa,
+// mab and so on.
 type connectedRig struct {
 	*rig
 	detector    *detector[who, string]
@@ -159,7 +160,8 @@ func TestOnlyEstablishedMembersGetNotices(t *testing.T) {
 	equal(t, "sent", g.sent(), "old gossip")
 }
 
-// Rule 12.5: an unanswered introduction is not repeated, so nothing else would make the suspect refute.
+// Rule 12.5: an unanswered introduction is not repeated, so nothing else would make the suspect
+// refute.
 func TestConnectedSuspectGetsItsFinalNotice(t *testing.T) {
 	g := newConnectedRig(t, 60)
 	g.know("n suspect 0")
@@ -171,7 +173,8 @@ func TestConnectedSuspectGetsItsFinalNotice(t *testing.T) {
 	equal(t, "sent with one", g.sent(), "n gossip [n suspect 0]")
 }
 
-// Rule 12.6. Without that room, a member whose partners had not verified it never saw that its maps differed.
+// Rule 12.6. Without that room, a member whose partners had not verified it never saw that its maps
+// differed.
 func TestPingToAPartnerMakesRoomForTheDigestsOfItsAck(t *testing.T) {
 	for size, want := range map[int]int{maxFullMesh: 0, maxFullMesh + 1: 1} {
 		g := newConnectedRig(t, size)

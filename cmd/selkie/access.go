@@ -18,7 +18,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// maxCertificateFile is the most bytes of the file of --refuses-cert, which may have text beside the certificates.
+// maxCertificateFile is the most bytes of the file of --refuses-cert, which may have text beside
+// the certificates.
 const maxCertificateFile = 1 << 20
 
 func (a *app) accessCommand() *cobra.Command {
@@ -64,8 +65,9 @@ does not answer or is too old. For one that is gone for good, use 'selkie remove
 	return a.prints(a.talks(c), "text", "json")
 }
 
-// fillAccessRequest checks the flags, and takes the values of --refuses-key and --refuses-cert. An empty or repeated value is an error,
-// because the command would otherwise succeed for a question that the user has not asked.
+// fillAccessRequest checks the flags, and takes the values of --refuses-key and --refuses-cert. An
+// empty or repeated value is an error, because the command would otherwise succeed for a question
+// that the user has not asked.
 func fillAccessRequest(request *api.AccessRequest, keys, files []string) error {
 	if len(keys) > 1 || len(files) > 1 {
 		return exit.Errorf(exit.Usage, "--refuses-key and --refuses-cert take one value each: run the command again for the next one")
@@ -118,7 +120,8 @@ func (a *app) access(ctx context.Context, request api.AccessRequest, timeout tim
 	return err
 }
 
-// compareAccess asks the agent to compare all members. It returns false if the agent cannot do that.
+// compareAccess asks the agent to compare all members. It returns false if the agent cannot do
+// that.
 func compareAccess(ctx context.Context, c *client.Client, timeout time.Duration) (report access.Report, ok bool, err error) {
 	err = c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report)
 	if errors.As(err, new(*client.Error)) {

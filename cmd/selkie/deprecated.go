@@ -84,7 +84,8 @@ type decodedPayload struct {
 	Hex   string `json:"hex"`
 }
 
-// decodedOf returns the output of 'decode -o json' for a packet of size bytes that came in a datagram.
+// decodedOf returns the output of 'decode -o json' for a packet of size bytes that came in a
+// datagram.
 func decodedOf(p *swim.Packet[swim.ID], datagram []byte, size int, wire selkie.Wire) *decoded {
 	d := &decoded{Bytes: size}
 	d.fill(p)

@@ -68,7 +68,8 @@ func (a *app) doctor(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// gatherEvidence asks the agent. A program that embeds a node, or an older agent, lacks some routes.
+// gatherEvidence asks the agent. A program that embeds a node, or an older agent, lacks some
+// routes.
 func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration, e *doctor.Evidence) (err error) {
 	if e.Self, err = c.Self(ctx); err != nil {
 		return err

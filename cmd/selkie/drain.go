@@ -47,8 +47,8 @@ drained, and the exit code is 1.`,
 // forServiceDrains is what an agent without their routes is too old for.
 const forServiceDrains = "for --service: upgrade it"
 
-// drainTargets returns the distinct values of --service. Without any, it returns the empty name, which stands for the
-// whole agent.
+// drainTargets returns the distinct values of --service. Without any, it returns the empty name,
+// which stands for the whole agent.
 func drainTargets(services []string) ([]string, error) {
 	if len(services) == 0 {
 		return []string{""}, nil
@@ -106,7 +106,8 @@ func requestDrain(ctx context.Context, c *client.Client, service, reason string)
 	return describe.Called(describe.Ref(self)) + " is " + describe.Drain(self), isSaved, tooOld(ctx, c, err, forServices)
 }
 
-// checkReason refuses a reason that was probably meant as what to drain, which is how other tools take the argument.
+// checkReason refuses a reason that was probably meant as what to drain, which is how other tools
+// take the argument.
 func checkReason(reason string, members []selkie.Member) error {
 	word := strings.TrimSpace(reason)
 	names := func(m selkie.Member) bool {

@@ -19,7 +19,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
-// noticeTime is how soon a fault has to be a problem, and for how long a healthy cluster is watched.
+// noticeTime is how soon a fault has to be a problem, and for how long a healthy cluster is
+// watched.
 const noticeTime = 15 * time.Second
 
 // A networkFault is what is wrong with the third of three agents.
@@ -164,7 +165,8 @@ func (c *faultyCluster) awaitReady(i int) {
 	})
 }
 
-// watch waits until done is true or the time is over. Meanwhile the agents without a fault must be well.
+// watch waits until done is true or the time is over. Meanwhile the agents without a fault must be
+// well.
 func (c *faultyCluster) watch(most time.Duration, done func() bool) {
 	again := time.NewTicker(time.Second / 2)
 	defer again.Stop()

@@ -13,7 +13,8 @@ import (
 
 // This file reports flags that have no effect or contradict each other.
 
-// effectsOfEmpty says what commands do if one of these flags is empty, which usually comes from an unset shell variable.
+// effectsOfEmpty says what commands do if one of these flags is empty, which usually comes from an
+// unset shell variable.
 var effectsOfEmpty = map[string]string{
 	"admin":            "the command looks for an agent on this machine",
 	"admin-token-file": "it has no effect",
@@ -39,7 +40,8 @@ func (a *app) warnOfFlags(c *cobra.Command) {
 	})
 }
 
-// warnOfIgnored warns of those flags that the user has given. The condition continues "--flag has no effect".
+// warnOfIgnored warns of those flags that the user has given. The condition continues "--flag has
+// no effect".
 func (a *app) warnOfIgnored(c *cobra.Command, condition string, flags ...string) {
 	for _, name := range givenFlags(c, flags) {
 		a.warn(fmt.Sprintf("--%s has no effect %s", name, condition))

@@ -18,7 +18,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// A handlerDemo is the first agent of docs/agent/event-handlers.md, in a directory with the page's scripts.
+// A handlerDemo is the first agent of docs/agent/event-handlers.md, in a directory with the page's
+// scripts.
 type handlerDemo struct {
 	*process
 	t         *testing.T
@@ -75,7 +76,8 @@ func (d *handlerDemo) awaitMembers(want ...string) {
 	})
 }
 
-// awaitEvent waits until the script has saved an event. A run for a snapshot may have updated members.json before.
+// awaitEvent waits until the script has saved an event. A run for a snapshot may have updated
+// members.json before.
 func (d *handlerDemo) awaitEvent(kind string) {
 	d.t.Helper()
 	d.Await(clitest.WaitLimit, func() error {

@@ -32,7 +32,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// A fault is something that is wrong in a cluster of the members a, b and c, and how a must judge it.
+// A fault is something that is wrong in a cluster of the members a, b and c, and how a must judge
+// it.
 type fault struct {
 	name     string
 	problem  selkie.ProblemKind // that a reports
@@ -115,7 +116,8 @@ func TestHeadlineTopDoctorAndAlertsAgree(t *testing.T) {
 	t.Run("alerts", func(t *testing.T) { runRuleTests(t, ruleTests) })
 }
 
-// wantCommandsToAgree causes a fault, checks the JSON, top and doctor, and returns the metrics of the cluster.
+// wantCommandsToAgree causes a fault, checks the JSON, top and doctor, and returns the metrics of
+// the cluster.
 func (f fault) wantCommandsToAgree(t *testing.T) []series {
 	t.Helper()
 	network, nodes := mem.NewNetwork(), make([]*selkie.Node, 3)
@@ -165,7 +167,8 @@ type series struct {
 	Values string `json:"values"`
 }
 
-// scrape returns what Prometheus would get from the members for ten minutes. Only a has the metrics of an agent.
+// scrape returns what Prometheus would get from the members for ten minutes. Only a has the metrics
+// of an agent.
 func (f fault) scrape(t *testing.T, health explain.Health, nodes []*selkie.Node) (all []series) {
 	t.Helper()
 	add := func(node *selkie.Node, name, labels string, value float64) {
@@ -220,7 +223,8 @@ type sample struct {
 	Value  int    `json:"value"`
 }
 
-// ruleTest expects a critical alert for an outage, a mere warning for any other fault, and none for no fault.
+// ruleTest expects a critical alert for an outage, a mere warning for any other fault, and none for
+// no fault.
 func (f fault) ruleTest(input []series) ruleTest {
 	expect := func(expr string, isTrue bool) exprTest {
 		want := sample{Labels: "{}"}

@@ -117,8 +117,8 @@ func flagDescription(f *pflag.Flag) string {
 	return fmt.Sprintf("%s (default %s)", f.Usage, f.DefValue)
 }
 
-// usage returns the part of the help that follows the description of a command, with all or without the rare
-// commands and flags.
+// usage returns the part of the help that follows the description of a command, with all or without
+// the rare commands and flags.
 func usage(c *cobra.Command, all bool) string {
 	commands, flags, notes := helpSections(c, all)
 	lines := []string{"Usage:"}

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// This file says what the default help leaves to 'selkie help --all'. Completion, suggestions, the man pages and the
-// reference page always have everything.
+// This file says what the default help leaves to 'selkie help --all'. Completion, suggestions, the
+// man pages and the reference page always have everything.
 
 var (
 	rareCommands   = []string{"owners", "forget", "access", "ping", "reachability", "decode"}
@@ -24,7 +24,8 @@ var (
 	}
 )
 
-// helpSections returns the commands and flags that the help of a command lists, and a note on those that it leaves out.
+// helpSections returns the commands and flags that the help of a command lists, and a note on those
+// that it leaves out.
 func helpSections(c *cobra.Command, all bool) (commands []section[*cobra.Command], flags []section[*pflag.Flag], note []string) {
 	commands, flags = commandSections(c), flagSections(c)
 	switch {

@@ -79,7 +79,8 @@ const (
 	leaseUnknown leaseEventKind = "unknown"
 )
 
-// watchLeases prints the holder of a lease, or those of all if the name is empty, and then each change.
+// watchLeases prints the holder of a lease, or those of all if the name is empty, and then each
+// change.
 func (a *app) watchLeases(ctx context.Context, name string, reconnect bool, count int) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -137,7 +138,8 @@ type holderPrinter struct {
 	reason  string // why they are unknown
 }
 
-// update returns the events that a list causes. At the start and after an unknown time, these describe every lease.
+// update returns the events that a list causes. At the start and after an unknown time, these
+// describe every lease.
 func (p *holderPrinter) update(list client.Holders) (events []leaseEvent) {
 	now := time.Now()
 	if list.Holders == nil {

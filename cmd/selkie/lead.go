@@ -75,7 +75,8 @@ It is 75 if the lease was lost, and 126 or 127 if the command cannot be run or f
 			if err != nil {
 				return exit.Errorf(exit.Usage, "--service %w", err)
 			}
-			// The secret is part of the holder, and not a field of its own, so that an agent of release 0.4 passes it on.
+			// The secret is part of the holder, and not a field of its own, so that an agent of
+			// release 0.4 passes it on.
 			claim := client.Claim{Lease: args[0], Holder: leader.WithSecret(newHolder(), rand.Text()), Services: offered, TTL: ttl}
 			claim.Graceful = lead.CanAskToStop && len(offered) > 0
 			return lead.Run(c.Context(), &agentLease{app: a, claim: claim}, args[1:], options, a.say)
@@ -122,8 +123,8 @@ func leadWatchdogCommand() *cobra.Command {
 	}
 }
 
-// newHolder returns a unique name that tells people where the holder runs. Containers may share both the host name
-// and the process ID.
+// newHolder returns a unique name that tells people where the holder runs. Containers may share
+// both the host name and the process ID.
 func newHolder() string {
 	host, err := os.Hostname()
 	if err != nil || len(host) > 64 || !escape.IsWord(host) {
@@ -155,8 +156,8 @@ func (l *agentLease) Release(ctx context.Context) error {
 	return l.call(ctx, func(c *client.Client) error { return c.ReleaseClaim(ctx, l.claim) })
 }
 
-// call makes a request. If the agent refuses the admin token, call reads it again, because a lease may be held for
-// longer than a token lasts.
+// call makes a request. If the agent refuses the admin token, call reads it again, because a lease
+// may be held for longer than a token lasts.
 func (l *agentLease) call(ctx context.Context, request func(*client.Client) error) error {
 	r, err := l.app.dial()
 	if err != nil {
@@ -176,7 +177,8 @@ func (l *agentLease) call(ctx context.Context, request func(*client.Client) erro
 	return nil
 }
 
-// canRereadToken reports whether a new admin token can arrive. One from the environment or from a pipe never changes.
+// canRereadToken reports whether a new admin token can arrive. One from the environment or from a
+// pipe never changes.
 func (l *agentLease) canRereadToken() bool {
 	path := l.app.tokenPath()
 	return path != "" && !safefile.IsStream(path)

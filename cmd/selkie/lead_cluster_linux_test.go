@@ -174,12 +174,14 @@ func (c *leaseCluster) metric(i int, name string) string {
 	return part(c.t, string(text), "^"+name+` (\S+)`)
 }
 
-// ledgerScript appends a line to the file $1 every 20 ms. It ignores SIGTERM, and writes from a child process, so it
-// stops only if all its processes are killed. SIGUSR1 ends it. Under etcdctl its token is the lock's revision.
+// ledgerScript appends a line to the file $1 every 20 ms. It ignores SIGTERM, and writes from a
+// child process, so it stops only if all its processes are killed. SIGUSR1 ends it. Under etcdctl
+// its token is the lock's revision.
 const ledgerScript = `trap '' TERM; exec 3<>silence
 while :; do echo "${SELKIE_LEASE_TOKEN:-$ETCD_LOCK_REV} $$ ${EPOCHREALTIME/[.,]}" >>"$1"; read -t 0.02 -u 3; done & wait`
 
-// A ledger is the file to which the holders of one lease append, so it has their writes in their true order.
+// A ledger is the file to which the holders of one lease append, so it has their writes in their
+// true order.
 type ledger struct {
 	*leaseCluster
 	name           string
@@ -259,7 +261,8 @@ func (l *ledger) await(n int) (began time.Time) {
 	return began
 }
 
-// check fails if a token has fallen, or was shared. Two commands that run at the same time cause one or the other.
+// check fails if a token has fallen, or was shared. Two commands that run at the same time cause
+// one or the other.
 func (l *ledger) check() {
 	l.t.Helper()
 	all := l.entries()
@@ -271,7 +274,8 @@ func (l *ledger) check() {
 	}
 }
 
-// takeover waits for the second holder, and returns the time that it needed after an event. It then ends that holder.
+// takeover waits for the second holder, and returns the time that it needed after an event. It then
+// ends that holder.
 func (l *ledger) takeover(since time.Time) time.Duration {
 	l.t.Helper()
 	took := l.await(2).Sub(since)
@@ -297,7 +301,8 @@ func (l *ledger) wantLost() {
 	assert.Equal(l.t, "the exit code of the holder of "+l.name, l.holder.Wait().ExitCode(), exit.LeaseLost)
 }
 
-// outlast waits until a lease that is not renewed would have ended, and checks that the first holders still write.
+// outlast waits until a lease that is not renewed would have ended, and checks that the first
+// holders still write.
 func outlast(ledgers ...*ledger) {
 	until := time.Now().Add(validTime + 100*time.Millisecond)
 	<-time.After(time.Until(until))

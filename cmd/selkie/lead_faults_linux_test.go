@@ -18,7 +18,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// The limits leave room for the tests that run beside this one. The benchmarks measure the real times.
+// The limits leave room for the tests that run beside this one. The benchmarks measure the real
+// times.
 const (
 	releaseLimit  = 2 * time.Second
 	takeoverLimit = 8 * time.Second // an election, and then the TTL
@@ -85,8 +86,8 @@ func freezeAndDrop(t *testing.T, c *leaseCluster) {
 	}
 }
 
-// A firewall that rejects makes a running holder look like a dead process to gossip. This one still lets the
-// holder's renewals out, so the TTL begins only when the holder has given up.
+// A firewall that rejects makes a running holder look like a dead process to gossip. This one still
+// lets the holder's renewals out, so the TTL begins only when the holder has given up.
 func rejectAndWipe(t *testing.T, c *leaseCluster) {
 	c.awaitVoters()
 	l, firewall := c.contest(victimAgent), c.network.Ports[victimAgent]
@@ -113,7 +114,8 @@ func restartUnderHolders(_ *testing.T, c *leaseCluster) {
 	}
 }
 
-// mountSmallDisk gives the processes of one machine a data directory of their own, which the host does not see.
+// mountSmallDisk gives the processes of one machine a data directory of their own, which the host
+// does not see.
 func (c *leaseCluster) mountSmallDisk() {
 	dir := c.dataDir(smallDisk)
 	err := os.Mkdir(dir, 0o700)

@@ -15,8 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// These benchmarks measure the figures about leases in docs/performance.md. They fail if two commands overlap, or if
-// a holder that no fault is aimed at loses its lease.
+// These benchmarks measure the figures about leases in docs/performance.md. They fail if two
+// commands overlap, or if a holder that no fault is aimed at loses its lease.
 
 // leasesAtOnce is the number of samples in one iteration, where faults need not touch the agents.
 const leasesAtOnce = 3
@@ -32,7 +32,8 @@ func measureLeases(b *testing.B, c *leaseCluster, round func(agenttest.Samples))
 	measured.Report(b)
 }
 
-// randomPhase returns a time that covers the renewal cycles of selkie and of etcd, whose client renews every 2 s.
+// randomPhase returns a time that covers the renewal cycles of selkie and of etcd, whose client
+// renews every 2 s.
 func randomPhase() time.Duration { return rand.N(2 * time.Second) }
 
 func BenchmarkLeaseAfterARelease(b *testing.B) {
@@ -48,7 +49,8 @@ func BenchmarkLeaseAfterARelease(b *testing.B) {
 	})
 }
 
-// BenchmarkLeaseAfterAKill compares with the lock of three etcd servers, if etcd and etcdctl are installed.
+// BenchmarkLeaseAfterAKill compares with the lock of three etcd servers, if etcd and etcdctl are
+// installed.
 func BenchmarkLeaseAfterAKill(b *testing.B) {
 	c := newLeaseCluster(b)
 	hasEtcd := c.startEtcd() != nil
@@ -118,7 +120,8 @@ func (c *leaseCluster) contestEtcd() *ledger {
 	return l
 }
 
-// takeoverAfter measures a fault of the holder's agent, which is Raft's leader in every second round.
+// takeoverAfter measures a fault of the holder's agent, which is Raft's leader in every second
+// round.
 func takeoverAfter(b *testing.B, c *leaseCluster, fault, repair func(agent int)) {
 	atLeader := false
 	measureLeases(b, c, func(measured agenttest.Samples) {
@@ -206,9 +209,9 @@ func BenchmarkLeaseVoterIsReplacedAfterAWipe(b *testing.B) {
 	})
 }
 
-// BenchmarkLeaseAfterATotalPartition reports the time from the repair until a waiting command runs. The partition
-// lasts until all agents have declared each other down. In every second round the holder's agent is Raft's leader,
-// whose log can take a renewal during the partition.
+// BenchmarkLeaseAfterATotalPartition reports the time from the repair until a waiting command runs.
+// The partition lasts until all agents have declared each other down. In every second round the
+// holder's agent is Raft's leader, whose log can take a renewal during the partition.
 func BenchmarkLeaseAfterATotalPartition(b *testing.B) {
 	c, measured := newLeaseCluster(b), make(agenttest.Samples)
 	c.start().holder.end(syscall.SIGUSR1)

@@ -32,7 +32,8 @@ func (c *leaseCluster) contestPrimary(agent int) *ledger {
 	return l
 }
 
-// awaitPrimary returns when the DNS of an agent has only the address of another one for the service "primary".
+// awaitPrimary returns when the DNS of an agent has only the address of another one for the service
+// "primary".
 func (c *leaseCluster) awaitPrimary(asked, holder int) time.Time {
 	c.t.Helper()
 	var conn net.Conn
@@ -119,7 +120,8 @@ func TestLeadReapsOrphansAsProcessOne(t *testing.T) {
 	r.wantEnd("exit status 143", 1)
 }
 
-// The guide's recipe for a floating IP leaves the address on one machine, also after "selkie lead" is killed or frozen.
+// The guide's recipe for a floating IP leaves the address on one machine, also after "selkie lead"
+// is killed or frozen.
 func moveFloatingIP(t *testing.T, c *leaseCluster) {
 	guide := clitest.MustRead(t, "../../docs/agent/leases.md")
 	const address = "10.77.0.100"

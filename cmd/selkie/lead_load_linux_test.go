@@ -20,8 +20,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// These benchmarks measure leases under load and with slow disks, for docs/performance.md and docs/sizing.md. Those about
-// a voter make one long measurement, so run them with -benchtime 1x.
+// These benchmarks measure leases under load and with slow disks, for docs/performance.md and
+// docs/sizing.md. Those about a voter make one long measurement, so run them with -benchtime 1x.
 
 // slowDown adds some time to each sync of an agent, until stop is called. A write has two syncs.
 func (c *leaseCluster) slowDown(agent int, delay time.Duration) (stop func()) {
@@ -49,7 +49,8 @@ func renewUntil(ctx context.Context, api *client.Client, lease, holder string) (
 	return false
 }
 
-// BenchmarkLeaseWith200HoldersAnd200Waiters reports the time from when all holders stop until every waiter has renewed its lease.
+// BenchmarkLeaseWith200HoldersAnd200Waiters reports the time from when all holders stop until every
+// waiter has renewed its lease.
 func BenchmarkLeaseWith200HoldersAnd200Waiters(b *testing.B) {
 	const leases = 200
 	c, measured := newLeaseCluster(b), make(agenttest.Samples)
@@ -87,8 +88,9 @@ func BenchmarkLeaseWith200HoldersAnd200Waiters(b *testing.B) {
 	measured.Report(b)
 }
 
-// BenchmarkVoterWithASlowDisk reports for how long a lease has no holder in the two minutes after a disk has become slow.
-// Another lease is granted twice a second meanwhile, so that the voters write.
+// BenchmarkVoterWithASlowDisk reports for how long a lease has no holder in the two minutes after a
+// disk has become slow. Another lease is granted twice a second meanwhile, so that the voters
+// write.
 func BenchmarkVoterWithASlowDisk(b *testing.B) {
 	for offset, role := range []string{"leader", "follower"} {
 		for _, write := range []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 5 * time.Second} {
@@ -111,8 +113,9 @@ func BenchmarkVoterWithASlowDisk(b *testing.B) {
 	}
 }
 
-// BenchmarkVoterWrites reports what the busiest voter writes for 100 idle leases through all agents, and what a server of
-// etcd writes for as many locks, if that is installed. The period includes one entry that renews all leases.
+// BenchmarkVoterWrites reports what the busiest voter writes for 100 idle leases through all
+// agents, and what a server of etcd writes for as many locks, if that is installed. The period
+// includes one entry that renews all leases.
 func BenchmarkVoterWrites(b *testing.B) {
 	const holders, period = 100, 305 * time.Second
 	c := newLeaseCluster(b)
@@ -149,9 +152,9 @@ func BenchmarkVoterWrites(b *testing.B) {
 	}
 }
 
-// BenchmarkLeaseBesideStalledDisks reports how many of ten jobs are killed in a minute in which each sync of each voter
-// takes 5 s. It then reports in how many of 20 rounds the guide's crontab line does not run exactly once on three
-// machines, while all voters pause for up to 2 s.
+// BenchmarkLeaseBesideStalledDisks reports how many of ten jobs are killed in a minute in which
+// each sync of each voter takes 5 s. It then reports in how many of 20 rounds the guide's crontab
+// line does not run exactly once on three machines, while all voters pause for up to 2 s.
 func BenchmarkLeaseBesideStalledDisks(b *testing.B) {
 	c := newLeaseCluster(b)
 	c.start().holder.end(syscall.SIGUSR1)
@@ -180,7 +183,8 @@ func BenchmarkLeaseBesideStalledDisks(b *testing.B) {
 	b.ReportMetric(float64(wrong), "wrong-rounds")
 }
 
-// runCrontabLine starts a cron job on three machines while the voters pause, and returns how often it has run.
+// runCrontabLine starts a cron job on three machines while the voters pause, and returns how often
+// it has run.
 func (c *leaseCluster) runCrontabLine(lease string, pause time.Duration) (runs int) {
 	for _, voter := range c.agents[:leaseVoters] {
 		voter.Signal(syscall.SIGSTOP)
@@ -200,7 +204,8 @@ func (c *leaseCluster) runCrontabLine(lease string, pause time.Duration) (runs i
 	return runs
 }
 
-// BenchmarkLeaseIsSeen reports the time from when a holder is told to end until a watcher and DNS at a third agent name the next.
+// BenchmarkLeaseIsSeen reports the time from when a holder is told to end until a watcher and DNS
+// at a third agent name the next.
 func BenchmarkLeaseIsSeen(b *testing.B) {
 	c := newLeaseCluster(b)
 	measureLeases(b, c, func(measured agenttest.Samples) {

@@ -22,7 +22,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// A leadRun is 'selkie lead' with a shell script. Its output is a pipe, which ends when all its processes have.
+// A leadRun is 'selkie lead' with a shell script. Its output is a pipe, which ends when all its
+// processes have.
 type leadRun struct {
 	*agenttest.Process
 	t     *testing.T
@@ -99,8 +100,8 @@ func TestLeadDiesOfSIGINTIfItsCommandDoes(t *testing.T) {
 	startLead(t, "kill -INT $$").wantEnd("signal: interrupt", 1)
 }
 
-// descendants is a script that starts processes, and prints "ready". Where the watchdog can find it, one of them
-// leaves the process group.
+// descendants is a script that starts processes, and prints "ready". Where the watchdog can find
+// it, one of them leaves the process group.
 func descendants() string {
 	if runtime.GOOS == "linux" {
 		return "sleep 600 & setsid sh -c 'sleep 600 & echo ready; wait' &"

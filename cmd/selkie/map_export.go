@@ -69,7 +69,8 @@ func exportParser(source string, maxBytes int) func(io.Reader) ([]api.ExportedEn
 	}
 }
 
-// checkExported checks an entry whose key has occurred on an earlier line, or has not if that is zero.
+// checkExported checks an entry whose key has occurred on an earlier line, or has not if that is
+// zero.
 func checkExported(e api.ExportedEntry, earlier int) error {
 	switch {
 	case earlier != 0:

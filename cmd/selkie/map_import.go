@@ -80,8 +80,9 @@ type mapChange struct {
 
 func (c mapChange) changesNothing() bool { return c.verb == "keep" }
 
-// planImport returns the writes that lead from the present entries of a map to the wanted ones, and those that would
-// change nothing. They have the order of the input, and the keys that it lacks are deleted last.
+// planImport returns the writes that lead from the present entries of a map to the wanted ones, and
+// those that would change nothing. They have the order of the input, and the keys that it lacks are
+// deleted last.
 func planImport(name string, present []client.Entry, wanted []api.ExportedEntry, replace bool) (changes []mapChange) {
 	size := func(key string, value []byte) int { return replica.Overhead + len(name) + len(key) + len(value) }
 	values := make(map[string][]byte, len(present))
@@ -110,8 +111,8 @@ func planImport(name string, present []client.Entry, wanted []api.ExportedEntry,
 	return changes
 }
 
-// fitImport returns an error if the maps have no room for the result of some changes. If they have none for a step on the
-// way, it puts the changes first that free room.
+// fitImport returns an error if the maps have no room for the result of some changes. If they have
+// none for a step on the way, it puts the changes first that free room.
 func fitImport(changes []mapChange, used int) error {
 	total, peak := used, used
 	for _, change := range changes {
@@ -158,7 +159,8 @@ func (a *app) importMap(ctx context.Context, name string, wanted []api.ExportedE
 		return err
 	}
 	changes := slices.DeleteFunc(slices.Clone(writes), mapChange.changesNothing)
-	// A key that looks unchanged here may be damaged behind a cut. Only a newer write wins over that.
+	// A key that looks unchanged here may be damaged behind a cut. Only a newer write wins over
+	// that.
 	mayBeCutOff := isBehind || attendance.MayBeCutOff()
 	if !flags.replace || !mayBeCutOff {
 		writes = changes
@@ -257,8 +259,8 @@ func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange
 	return nil
 }
 
-// writePatiently repeats a write while the agent refuses it as one too many. The limit on the rate passes within a moment,
-// so a refusal that lasts for seconds means that the maps are full.
+// writePatiently repeats a write while the agent refuses it as one too many. The limit on the rate
+// passes within a moment, so a refusal that lasts for seconds means that the maps are full.
 func writePatiently(write func() error) error {
 	const pause, patience = 50 * time.Millisecond, 3 * time.Second
 	for began := time.Now(); ; time.Sleep(pause) {

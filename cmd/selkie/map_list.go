@@ -40,7 +40,8 @@ still copying, or reaches none of the other members.`,
 	return c
 }
 
-// listingTime is how long the agent may take to list a map, which can have hundreds of megabytes as JSON.
+// listingTime is how long the agent may take to list a map, which can have hundreds of megabytes as
+// JSON.
 const listingTime = 2 * time.Minute
 
 func (a *app) listMaps(ctx context.Context, mustBeComplete bool) (err error) {

@@ -177,8 +177,8 @@ func (r *memoryRig) liveHeap() float64 {
 	return heap
 }
 
-// report records the agent's live heap, and the peak of its resident memory. The heap is the least of some readings,
-// because the agent may just be saving its history.
+// report records the agent's live heap, and the peak of its resident memory. The heap is the least
+// of some readings, because the agent may just be saving its history.
 func (r *memoryRig) report(when string) {
 	heap := r.liveHeap()
 	for range 20 {
@@ -190,7 +190,8 @@ func (r *memoryRig) report(when string) {
 	r.b.ReportMetric(peak/(1<<10), "MiB-peak-"+when)
 }
 
-// BenchmarkAgentMemory drives an agent to the limits of its logs, histories and caches, in eleven rounds.
+// BenchmarkAgentMemory drives an agent to the limits of its logs, histories and caches, in eleven
+// rounds.
 func BenchmarkAgentMemory(b *testing.B) {
 	for b.Loop() {
 		r := newMemoryRig(b)

@@ -48,7 +48,8 @@ func (d *daemon) end(s syscall.Signal) syscall.WaitStatus {
 	return d.Wait().Sys().(syscall.WaitStatus)
 }
 
-// A netCluster runs three agents, each in a network namespace of its own, with one working directory.
+// A netCluster runs three agents, each in a network namespace of its own, with one working
+// directory.
 type netCluster struct {
 	t       *testing.T
 	network *netns.Network

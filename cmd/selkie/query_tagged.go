@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/api/describe"
 )
 
-// queryTagged asks the members with the tags of a query. An agent of release 0.2 refuses that without asking
-// anybody, and then gets a request for each member.
+// queryTagged asks the members with the tags of a query. An agent of release 0.2 refuses that
+// without asking anybody, and then gets a request for each member.
 func queryTagged(ctx context.Context, agent *client.Client, q query) iter.Seq2[client.Response, error] {
 	return func(yield func(client.Response, error) bool) {
 		for r, err := range agent.QueryTagged(ctx, q.tags, q.payload, q.timeout) {
@@ -70,7 +70,8 @@ func queryEach(ctx context.Context, agent *client.Client, q query) iter.Seq2[cli
 	}
 }
 
-// queryOne returns the response of a member. A refusal of the agent counts as the failure of that member.
+// queryOne returns the response of a member. A refusal of the agent counts as the failure of that
+// member.
 func queryOne(ctx context.Context, agent *client.Client, m client.MemberRef, payload []byte, timeout time.Duration) client.Response {
 	if timeout <= 0 {
 		return client.Response{MemberRef: m, Error: "not asked: the others took all of --timeout"}

@@ -49,8 +49,8 @@ func servedCluster(t *testing.T) http.Handler {
 	return admin.New(nodes[0], admin.Options{AllowChanges: true})
 }
 
-// asOfTheRelease makes an API behave as that of release 0.2: it ignores tags in a query, takes only IP:port
-// for a member, and has no list of maps.
+// asOfTheRelease makes an API behave as that of release 0.2: it ignores tags in a query, takes only
+// IP:port for a member, and has no list of maps.
 func asOfTheRelease(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

@@ -14,8 +14,8 @@ import (
 
 const reconnectHelp = "keep trying if the agent is gone, instead of exiting"
 
-// follow returns the values of a stream of the agent, and at its end an error for people. If it reconnects, it says each
-// new reason for an interruption on standard error, and calls interrupted.
+// follow returns the values of a stream of the agent, and at its end an error for people. If it
+// reconnects, it says each new reason for an interruption on standard error, and calls interrupted.
 func follow[T any](ctx context.Context, a *app, open func(*remote) iter.Seq2[T, error], reconnects bool, interrupted func()) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T
@@ -73,7 +73,8 @@ func (a *app) mirrorMap(ctx context.Context, name string) error {
 	return nil
 }
 
-// needingBatches explains the refusal of an agent that has no stream of batches. The name of the map was checked before.
+// needingBatches explains the refusal of an agent that has no stream of batches. The name of the
+// map was checked before.
 func needingBatches(stream iter.Seq2[client.Batch, error]) iter.Seq2[client.Batch, error] {
 	return func(yield func(client.Batch, error) bool) {
 		stream(func(batch client.Batch, err error) bool {

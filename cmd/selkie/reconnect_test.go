@@ -13,7 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// appOfAnswers returns a command whose agent gives some answers in turn. Each is a status, a space and a body.
+// appOfAnswers returns a command whose agent gives some answers in turn. Each is a status, a space
+// and a body.
 func appOfAnswers(t *testing.T, answers ...string) (a *app, out, said *strings.Builder) {
 	t.Helper()
 	var next atomic.Int32

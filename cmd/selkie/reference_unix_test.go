@@ -134,7 +134,8 @@ func referenceOfFlags(s section[*pflag.Flag]) string {
 	return text + b.String()
 }
 
-// referenceOfTopics returns the help topic that applies to all commands. The others have pages in the manual.
+// referenceOfTopics returns the help topic that applies to all commands. The others have pages in
+// the manual.
 func referenceOfTopics() string {
 	return "\n## How a command finds its agent\n\n```text\n" + adminTopic + "\n```\n"
 }
@@ -178,7 +179,8 @@ func scrapeAgent(t *testing.T) string {
 	endpoint := "unix://" + filepath.Join(dir, "a")
 	admin, err := client.New(endpoint, client.Options{})
 	assert.Must(t, err)
-	// One metric exists only while a client holds a lease or waits for it. The outcome does not matter.
+	// One metric exists only while a client holds a lease or waits for it. The outcome does not
+	// matter.
 	go func() { _, _ = admin.AcquireLease(t.Context(), "job", "test", clitest.WaitLimit) }()
 	deadline := time.Now().Add(clitest.WaitLimit)
 	for again := time.Tick(10 * time.Millisecond); ; <-again {

@@ -36,8 +36,8 @@ type remote struct {
 	hasToken bool // requests carry an admin token
 }
 
-// newRemote returns the remote at an endpoint, which is valid, with the token of the environment. It does not
-// connect yet.
+// newRemote returns the remote at an endpoint, which is valid, with the token of the environment.
+// It does not connect yet.
 func newRemote(name string) *remote { return remoteWith(name, os.Getenv(socket.TokenVariable)) }
 
 func remoteWith(name, token string) *remote {
@@ -94,8 +94,8 @@ func (a *app) findAgent(ctx context.Context) (*remote, error) {
 	return r, nil
 }
 
-// overHTTP returns the remote at a URL. Its token is that of the flag, else of SELKIE_ADMIN_TOKEN, else of
-// SELKIE_ADMIN_TOKEN_FILE.
+// overHTTP returns the remote at a URL. Its token is that of the flag, else of SELKIE_ADMIN_TOKEN,
+// else of SELKIE_ADMIN_TOKEN_FILE.
 func (a *app) overHTTP(name string) (*remote, error) {
 	// The agent insists on the mode of the file. A refusal here would protect nothing.
 	token, err := socket.ReadToken(a.tokenPath(), true)
@@ -105,7 +105,8 @@ func (a *app) overHTTP(name string) (*remote, error) {
 	return remoteWith(name, token.Value), nil
 }
 
-// tokenPath returns the path of the file with the admin token, or nothing if the token comes from the environment.
+// tokenPath returns the path of the file with the admin token, or nothing if the token comes from
+// the environment.
 func (a *app) tokenPath() string {
 	path := a.tokenFile
 	if path == "" && os.Getenv(socket.TokenVariable) == "" {
@@ -114,8 +115,8 @@ func (a *app) tokenPath() string {
 	return safefile.Expand(path)
 }
 
-// isMounted reports whether s is a URL at which only a program can serve the API: one with a path, or with
-// https.
+// isMounted reports whether s is a URL at which only a program can serve the API: one with a path,
+// or with https.
 func isMounted(s string) bool {
 	if _, err := client.New(s, client.Options{}); err != nil {
 		return false
@@ -260,8 +261,8 @@ func withTimeout(ctx context.Context, enough time.Duration) (context.Context, co
 	return context.WithTimeoutCause(ctx, enough, errSilent)
 }
 
-// whileAnswering returns a context for a request that may take any time. It ends with errSilent when the remote no
-// longer answers other requests.
+// whileAnswering returns a context for a request that may take any time. It ends with errSilent
+// when the remote no longer answers other requests.
 func (r *remote) whileAnswering(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {

@@ -10,8 +10,9 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
-// checkAddress returns an error unless the agent is the one that an address of this machine stands for. A socket is
-// named only after the port, which several agents can use on different IP addresses.
+// checkAddress returns an error unless the agent is the one that an address of this machine stands
+// for. A socket is named only after the port, which several agents can use on different IP
+// addresses.
 func (r *remote) checkAddress(ctx context.Context, named netip.AddrPort) error {
 	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
@@ -31,7 +32,8 @@ func (r *remote) checkAddress(ctx context.Context, named netip.AddrPort) error {
 		r.name, self, named)
 }
 
-// standsFor reports whether an IP address of this machine can mean the agent that advertises another one.
+// standsFor reports whether an IP address of this machine can mean the agent that advertises
+// another one.
 func standsFor(named, advertised netip.Addr, isLocal func(netip.Addr) bool) bool {
 	isLocalhost := func(ip netip.Addr) bool {
 		return ip == netip.IPv6Loopback() || ip == netip.AddrFrom4([4]byte{127, 0, 0, 1})

@@ -51,7 +51,8 @@ For a service that follows a lease held by another machine, --service waits for 
 	return a.talks(c)
 }
 
-// requestResume resumes a service, or the whole agent if service is empty, and says what has happened.
+// requestResume resumes a service, or the whole agent if service is empty, and says what has
+// happened.
 func requestResume(ctx context.Context, c *client.Client, service string) (string, error) {
 	outcomes := map[bool]string{true: " has resumed", false: " was not drained, so nothing has changed"}
 	if service != "" {
@@ -106,8 +107,9 @@ func (a *app) awaitUsable(ctx context.Context, service string, began time.Time, 
 	}
 }
 
-// unusableServices says why a service of the agent is not usable, or, if the name is empty, any service that has no
-// drain of its own. It also names the services that it has passed over because of such a drain.
+// unusableServices says why a service of the agent is not usable, or, if the name is empty, any
+// service that has no drain of its own. It also names the services that it has passed over because
+// of such a drain.
 func (a *app) unusableServices(ctx context.Context, service string) (why string, drained []string, err error) {
 	var offers []client.Service
 	isOutside := false // of its cluster, so that it lists no services
@@ -164,7 +166,8 @@ func leasedOffers(offers []client.Service, service string) []client.Service {
 	})
 }
 
-// whyUnusable names the services with an instance that is not usable. Others may have replaced an expired instance.
+// whyUnusable names the services with an instance that is not usable. Others may have replaced an
+// expired instance.
 func whyUnusable(offers []client.Service) string {
 	var reasons []string
 	for _, s := range offers {

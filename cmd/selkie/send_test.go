@@ -61,7 +61,8 @@ func (s stoppingAgent) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// behindNarrowLink returns an app whose agent answers for some time, and the address of another member.
+// behindNarrowLink returns an app whose agent answers for some time, and the address of another
+// member.
 func behindNarrowLink(t *testing.T, answersFor time.Duration) (_ *app, member string) {
 	ours, theirs := nodetest.Pair(t, mem.NewNetwork(), func(c *selkie.Config) {
 		c.Transport = narrowLink{c.Transport.(selkie.StreamTransport)}

@@ -29,8 +29,8 @@ import (
 
 var sidecarRestarts = flag.Int("sidecar-restarts", 8, "how often the agent of the Python example restarts")
 
-// TestPythonMirrorOutlastsRestartsOfItsAgent runs examples/python/sidecar.py. Its agent has a data directory in the first
-// half of the restarts, and none in the second.
+// TestPythonMirrorOutlastsRestartsOfItsAgent runs examples/python/sidecar.py. Its agent has a data
+// directory in the first half of the restarts, and none in the second.
 func TestPythonMirrorOutlastsRestartsOfItsAgent(t *testing.T) {
 	skipUnlessReal(t)
 	t.Parallel()
@@ -75,7 +75,8 @@ type mirroredMember struct {
 	Tags        map[string]string
 }
 
-// A factSet has statements about a cluster, such as "member ann", "endpoint 127.0.0.1:80" or "entry k=v".
+// A factSet has statements about a cluster, such as "member ann", "endpoint 127.0.0.1:80" or "entry
+// k=v".
 type factSet map[string]bool
 
 // facts leaves out the agent that restarts and its instances, which do come and go.
@@ -138,7 +139,8 @@ func (s *sidecarSite) startAgent(flags ...string) {
 	s.agent.AwaitAddr()
 }
 
-// startAgentThatJoinsLate lets the example talk to an agent that has given up on its seed, and knows only itself.
+// startAgentThatJoinsLate lets the example talk to an agent that has given up on its seed, and
+// knows only itself.
 func (s *sidecarSite) startAgentThatJoinsLate() {
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	assert.Must(s.t, err)
@@ -174,7 +176,8 @@ func (s *sidecarSite) write(e client.Entry) {
 	}
 }
 
-// changeCluster adds a key and an instance, removes those of two rounds ago, and lets a member come or go.
+// changeCluster adds a key and an instance, removes those of two rounds ago, and lets a member come
+// or go.
 func (s *sidecarSite) changeCluster(round int) {
 	ctx := s.t.Context()
 	instance := func(round int) selkie.Service {
@@ -199,8 +202,8 @@ func (s *sidecarSite) changeCluster(round int) {
 	}
 }
 
-// awaitMirror waits until the agent knows all that the test has done, and the mirror equals the agent. It returns the
-// states that the mirror has had since the previous call.
+// awaitMirror waits until the agent knows all that the test has done, and the mirror equals the
+// agent. It returns the states that the mirror has had since the previous call.
 func (s *sidecarSite) awaitMirror() (history []factSet) {
 	s.sidecar.Await(clitest.WaitLimit/2, func() error {
 		history = append(history, s.readMirror()...)
@@ -258,8 +261,8 @@ func (s *sidecarSite) askAgent() (mirrorState, error) {
 	return state, errors.Join(noMembers, noEndpoints, noEntries)
 }
 
-// wantNoGlitch checks that the mirror has never lacked what was true both before and after a round, and has never had what
-// was true at neither time.
+// wantNoGlitch checks that the mirror has never lacked what was true both before and after a round,
+// and has never had what was true at neither time.
 func (s *sidecarSite) wantNoGlitch(round int, before factSet, history []factSet) {
 	for _, shown := range history {
 		for fact := range before {

@@ -29,7 +29,8 @@ var (
 	exportInput    = inputKind{"export", fmt.Sprintf("the maps hold %d MiB; nothing was written", replica.MaxBytes>>20), 1 << 30}
 )
 
-// inputPatience is how long a command waits in silence for standard input that the user has not asked for.
+// inputPatience is how long a command waits in silence for standard input that the user has not
+// asked for.
 const inputPatience = 3 * time.Second
 
 // argumentOrInput returns the first argument, or standard input if that argument is - or missing.
@@ -44,7 +45,8 @@ func (a *app) argumentOrInput(ctx context.Context, args []string, kind inputKind
 	return data, err
 }
 
-// readInput reads standard input until it ends or the command is interrupted. The agent enforces the exact limits.
+// readInput reads standard input until it ends or the command is interrupted. The agent enforces
+// the exact limits.
 func (a *app) readInput(ctx context.Context, kind inputKind, isRequested bool) ([]byte, error) {
 	return parseInput(ctx, a, kind, isRequested, io.ReadAll)
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
-// A tlsCluster has three agents and a spare machine, in a network that drops all UDP. Its certificates are made by
-// openssl. The files of agent i are behind the symbolic link i.
+// A tlsCluster has three agents and a spare machine, in a network that drops all UDP. Its
+// certificates are made by openssl. The files of agent i are behind the symbolic link i.
 type tlsCluster struct{ netCluster }
 
 const (
@@ -35,7 +35,8 @@ const (
 		"default_md=sha256\ncopy_extensions=copy\npolicy=p\n[p]\ncommonName=supplied\n"
 )
 
-// newTLSCluster returns agents that have not started. They have certificates of the CA "old", and there is a CA "new".
+// newTLSCluster returns agents that have not started. They have certificates of the CA "old", and
+// there is a CA "new".
 func newTLSCluster(t *testing.T) *tlsCluster {
 	c := &tlsCluster{netCluster{t: t, network: netns.New(t, 4), dir: clitest.SocketDir(t)}}
 	c.network.Lose(t, noUDP)
@@ -133,7 +134,8 @@ func (c *tlsCluster) isWhole() error {
 	return errors.Join(c.sees(0, 3, "alive"), c.sees(1, 3, "alive"), c.sees(2, 3, "alive"))
 }
 
-// sharesMap checks that a value gets from the first agent to the last. It is too large for a datagram.
+// sharesMap checks that a value gets from the first agent to the last. It is too large for a
+// datagram.
 func (c *tlsCluster) sharesMap() {
 	value := strings.Repeat("x", 5000)
 	if said, err := c.command(0, "map set m key "+value).CombinedOutput(); err != nil {
@@ -147,7 +149,8 @@ func (c *tlsCluster) sharesMap() {
 	})
 }
 
-// wantHealthy checks that the doctor finds nothing wrong, and does not take the cluster for one on UDP.
+// wantHealthy checks that the doctor finds nothing wrong, and does not take the cluster for one on
+// UDP.
 func (c *tlsCluster) wantHealthy() {
 	eventually(c.t, func() error {
 		if said, err := c.command(0, "doctor").Output(); err != nil || regexp.MustCompile(`(?im)udp|not encrypted|^warn`).Match(said) {
@@ -172,7 +175,8 @@ func (c *tlsCluster) names(i int, since time.Time, problem, remedy string) {
 	}
 }
 
-// within waits until wrong returns nil, and checks how long that took. A busy machine gets some more time.
+// within waits until wrong returns nil, and checks how long that took. A busy machine gets some
+// more time.
 func (c *tlsCluster) within(what string, since time.Time, limit time.Duration, wrong func() error) {
 	c.t.Helper()
 	agenttest.Eventually(c.t, clitest.WaitLimit-time.Since(since), wrong)

@@ -20,7 +20,8 @@ import (
 
 var isLongTLS = flag.Bool("long-tls", false, "give agents without UDP a partition of a minute, ten minutes of loss, and exact time limits")
 
-// The test is not parallel to others, which start so many processes that they could cause a suspicion.
+// The test is not parallel to others, which start so many processes that they could cause a
+// suspicion.
 func TestAgentsRunWithoutUDP(t *testing.T) {
 	skipUnlessReal(t)
 	programPath(t, "openssl")

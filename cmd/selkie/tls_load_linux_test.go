@@ -103,7 +103,8 @@ func (c *tlsCluster) testBadRenewals() {
 	c.wantNobodyDown(0)
 }
 
-// testRevocation revokes the last agent with the commands of the manual, which write a CRL of version 1.
+// testRevocation revokes the last agent with the commands of the manual, which write a CRL of
+// version 1.
 func (c *tlsCluster) testRevocation() {
 	c.shell("cp old.pem ca.pem; cp old.key ca.key; cp 2.pem c.pem\n%s", part(c.t, clitest.MustRead(c.t, "../../docs/agent/encryption.md"), "^(touch revoked[^`]*)"))
 	c.underLoad(2, func() {
@@ -142,8 +143,9 @@ func (c *tlsCluster) client(i int) *client.Client {
 	return agent
 }
 
-// underLoad runs a change while the first agents write entries and query each other. Every query has to be answered,
-// and each of these agents has to end up with exactly the entries that they wrote.
+// underLoad runs a change while the first agents write entries and query each other. Every query
+// has to be answered, and each of these agents has to end up with exactly the entries that they
+// wrote.
 func (c *tlsCluster) underLoad(agents int, change func()) {
 	running, stop := context.WithCancel(c.t.Context())
 	var load sync.WaitGroup

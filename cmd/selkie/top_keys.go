@@ -14,8 +14,8 @@ import (
 // errQuit is the cause of a context that the key q has ended.
 var errQuit = errors.New("quit")
 
-// untilQuit returns a context that ends with the key q, if in is a terminal. That is raw until restore is
-// called: it echoes nothing, and needs \r\n at the end of a line.
+// untilQuit returns a context that ends with the key q, if in is a terminal. That is raw until
+// restore is called: it echoes nothing, and needs \r\n at the end of a line.
 func untilQuit(ctx context.Context, in io.Reader) (_ context.Context, restore func()) {
 	// These signals would end the process with the terminal as it is.
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGQUIT)

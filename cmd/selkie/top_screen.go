@@ -39,8 +39,9 @@ func (s topSection) lines(width int) []string {
 	return lines
 }
 
-// topLines returns the screen for a terminal. A width or height of 0 is no limit. If the sections do not fit, the empty
-// lines between them go first. Then the longest gives up rows, so that each keeps its first ones.
+// topLines returns the screen for a terminal. A width or height of 0 is no limit. If the sections
+// do not fit, the empty lines between them go first. Then the longest gives up rows, so that each
+// keeps its first ones.
 func topLines(o explain.Overview, width, height int) []string {
 	sections := slices.DeleteFunc(topSections(o, width), func(s topSection) bool { return len(s.head)+len(s.rows) == 0 })
 	parts := make([][]string, len(sections))
@@ -83,7 +84,8 @@ func fitScreen(lines []string, width, height int) []string {
 	return append(lines[:height-1], cli.Shorten(more, width-1))
 }
 
-// wrapRows breaks lines that are wider than the terminal. The rest of a table's row stays in its last column.
+// wrapRows breaks lines that are wider than the terminal. The rest of a table's row stays in its
+// last column.
 func wrapRows(lines []string, width int) (wrapped []string) {
 	for _, line := range lines {
 		indent := 2
@@ -125,7 +127,8 @@ func zoneSection(o explain.Overview, width int) topSection {
 	return s
 }
 
-// groupRows returns a row for each zone, with an empty cell as its margin. In a large zone a sign stands for several members.
+// groupRows returns a row for each zone, with an empty cell as its margin. In a large zone a sign
+// stands for several members.
 func groupRows(o explain.Overview) (rows [][]string) {
 	const width = 50
 	counts, sizes := make(map[[2]string]int), make(map[string]int)

@@ -20,7 +20,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
-// These tests ask a member that is not sure of its cluster. It gives what it has, and denies nothing.
+// These tests ask a member that is not sure of its cluster. It gives what it has, and denies
+// nothing.
 
 const unsureAddr, seedAddr = "10.0.0.1:1", "10.0.0.2:1"
 

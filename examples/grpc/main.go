@@ -1,11 +1,12 @@
-// Grpc balances calls over the members that offer a service, and replaces servers without a failed call.
-// It is a module of its own. In this directory, with GOWORK=off:
+// Grpc balances calls over the members that offer a service, and replaces servers without a failed
+// call. It is a module of its own. In this directory, with GOWORK=off:
 //
 //	go run . serve :7946
 //	go run . serve :7947 localhost:7946
 //	go run . call :7948 localhost:7946
 //
-// Then stop a server, or start another. The service is the health service of gRPC, which needs no generated code.
+// Then stop a server, or start another. The service is the health service of gRPC, which needs no
+// generated code.
 package main
 
 import (
@@ -33,8 +34,8 @@ import (
 	"github.com/selkie-go/selkie/selkiegrpc"
 )
 
-// Only pings end the calls and streams of a machine that has died. A server closes the connection of a client that pings
-// more often than it allows.
+// Only pings end the calls and streams of a machine that has died. A server closes the connection
+// of a client that pings more often than it allows.
 var (
 	clientKeepalive = grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second})
 	serverKeepalive = grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 5 * time.Second})
@@ -50,8 +51,8 @@ func dial(node *selkie.Node) (*grpc.ClientConn, error) {
 	return conn, err
 }
 
-// call makes one call, and returns the address that has answered. All calls for one user go to the same server, and those
-// without a user to any.
+// call makes one call, and returns the address that has answered. All calls for one user go to the
+// same server, and those without a user to any.
 func call(ctx context.Context, conn *grpc.ClientConn, user string) (net.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -29,8 +29,8 @@ import (
 	"github.com/selkie-go/selkie/selkiehttp"
 )
 
-// TestMain lets the test binary be one of the programs below, or the example, if that is its name. The arguments of the
-// programs are their IP and their seeds.
+// TestMain lets the test binary be one of the programs below, or the example, if that is its name.
+// The arguments of the programs are their IP and their seeds.
 func TestMain(m *testing.M) {
 	programs := map[string]func(context.Context, selkie.Config) error{
 		"server": embeddingServer, "plain": plainServer, "waiter": waiter, "caller": caller,
@@ -135,7 +135,8 @@ func waiter(ctx context.Context, cfg selkie.Config) error {
 	return node.Leave(ctx)
 }
 
-// A record is a line that the caller prints: the result of a call, or the usable endpoints that its node now has.
+// A record is a line that the caller prints: the result of a call, or the usable endpoints that its
+// node now has.
 type record struct {
 	Began  time.Time    `json:"began"`
 	Lane   string       `json:"lane,omitempty"`

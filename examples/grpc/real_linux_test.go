@@ -157,7 +157,8 @@ func (s *site) wantNoFailure(since time.Time) {
 	}
 }
 
-// wantShare checks that a server got at least half of an equal share of the calls in its third second.
+// wantShare checks that a server got at least half of an equal share of the calls in its third
+// second.
 func (s *site) wantShare(host int, started time.Time, servers int) {
 	s.t.Helper()
 	s.awaitTime(started.Add(3 * time.Second))
@@ -227,7 +228,8 @@ func TestCallsAvoidAServerOnceTheNodeKnowsOfItsFailure(t *testing.T) {
 
 func TestRestartOfAllAgentsFailsNoCall(t *testing.T) {
 	skipUnlessReal(t)
-	// The other tests wait until this one calls newSite, so the compiler does not slow their calls down.
+	// The other tests wait until this one calls newSite, so the compiler does not slow their calls
+	// down.
 	dir := t.TempDir()
 	command := filepath.Join(dir, "selkie")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", command, "./cmd/selkie")

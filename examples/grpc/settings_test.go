@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/selkiegrpc"
 )
 
-// A quietStream is a stream over TLS on which nothing is sent, with the keepalive settings of the example.
+// A quietStream is a stream over TLS on which nothing is sent, with the keepalive settings of the
+// example.
 type quietStream struct {
 	server               *farm.Machine
 	clientEnd, serverEnd chan error

@@ -1,4 +1,5 @@
-// Hello prints the members of its cluster as they come and go. docs/library/guide.md begins with it:
+// Hello prints the members of its cluster as they come and go. docs/library/guide.md begins with
+// it:
 //
 //	go run ./examples/hello 127.0.0.1:7946
 //	go run ./examples/hello 127.0.0.1:7947 127.0.0.1:7946

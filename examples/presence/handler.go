@@ -20,7 +20,8 @@ func (c *chat) handler() http.Handler {
 	return http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(mux, 16<<10))
 }
 
-// serveEvents sends the state as server-sent events. Its user is online for as long as the request lasts.
+// serveEvents sends the state as server-sent events. Its user is online for as long as the request
+// lasts.
 func (c *chat) serveEvents(w http.ResponseWriter, req *http.Request) {
 	room := req.FormValue("room")
 	if name := req.FormValue("name"); name != "" {

@@ -1,5 +1,6 @@
-// Presence is a chat whose page lists who is in a room, on any of its processes. The list is a table of package presence, and
-// the messages are broadcasts. Run it in two terminals, open both pages, and then kill one process:
+// Presence is a chat whose page lists who is in a room, on any of its processes. The list is a
+// table of package presence, and the messages are broadcasts. Run it in two terminals, open both
+// pages, and then kill one process:
 //
 //	go run ./examples/presence localhost:8080 :7946 localhost:7947
 //	go run ./examples/presence localhost:8081 :7947 localhost:7946

@@ -50,8 +50,8 @@ func (p *process) start(t *testing.T, args ...string) {
 	p.Process = agenttest.Start(t, p.name+" at "+p.member, cmd)
 }
 
-// awaitVoters waits until all of some servers name one of them as the leader, and exactly them as the voters. It
-// returns the leader and the others.
+// awaitVoters waits until all of some servers name one of them as the leader, and exactly them as
+// the voters. It returns the leader and the others.
 func awaitVoters(t *testing.T, living ...*process) (leader *process, followers []*process) {
 	t.Helper()
 	var want []string
@@ -92,7 +92,8 @@ func TestVotersAreTheLivingProcesses(t *testing.T) {
 			moved.start(t, leader.member)
 			awaitVoters(t, leader, second, moved)
 
-			// This removal needs the vote of the moved server, and comes after the grace period of its old address.
+			// This removal needs the vote of the moved server, and comes after the grace period of
+			// its old address.
 			second.Kill()
 			awaitVoters(t, leader, moved)
 		}},

@@ -13,9 +13,9 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// reconcile makes Raft's voters follow the members that have the tag "raft", until ctx ends. Every server runs it, and
-// the one that leads acts. It looks at the current state instead of reacting to the events of the node, so it also
-// repairs what happened while there was no leader.
+// reconcile makes Raft's voters follow the members that have the tag "raft", until ctx ends. Every
+// server runs it, and the one that leads acts. It looks at the current state instead of reacting to
+// the events of the node, so it also repairs what happened while there was no leader.
 func reconcile(ctx context.Context, node *selkie.Node, r *raft.Raft, grace time.Duration) {
 	observations := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(observations, false, nil)
@@ -39,11 +39,12 @@ func reconcile(ctx context.Context, node *selkie.Node, r *raft.Raft, grace time.
 	}
 }
 
-// addresses lets Raft find a server that has moved while there was no leader to note its new address. Without that, the
-// servers could never elect one after most of them have moved.
+// addresses lets Raft find a server that has moved while there was no leader to note its new
+// address. Without that, the servers could never elect one after most of them have moved.
 type addresses struct{ node atomic.Pointer[selkie.Node] }
 
-// ServerAddr implements [raft.ServerAddressProvider]. After an error, Raft uses the address in its log.
+// ServerAddr implements [raft.ServerAddressProvider]. After an error, Raft uses the address in its
+// log.
 func (a *addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	if node := a.node.Load(); node != nil {
 		m, _ := node.MemberNamed(string(id))
@@ -54,8 +55,9 @@ func (a *addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return "", errors.New("it is not a member")
 }
 
-// isDead reports whether a server has not answered Raft for the grace period, and is no active member either. The
-// members alone do not tell, because a leader whose gossip is cut off takes healthy servers for down.
+// isDead reports whether a server has not answered Raft for the grace period, and is no active
+// member either. The members alone do not tell, because a leader whose gossip is cut off takes
+// healthy servers for down.
 func isDead(node *selkie.Node, failed raft.FailedHeartbeatObservation, grace time.Duration) bool {
 	m, listed := node.MemberNamed(string(failed.PeerID)) // a server that died before this one joined is not listed
 	return time.Since(failed.LastContact) >= grace && (!listed || !m.State.Active())

@@ -34,7 +34,8 @@ type server struct {
 	stop      context.CancelFunc
 }
 
-// newCluster starts a server for each name, at 10.0.0.1 and the following addresses. The first one leads.
+// newCluster starts a server for each name, at 10.0.0.1 and the following addresses. The first one
+// leads.
 func newCluster(t *testing.T, grace time.Duration, names ...string) *cluster {
 	c := &cluster{t: t, gossip: mem.NewNetwork(), grace: grace}
 	t.Cleanup(func() {
@@ -87,7 +88,8 @@ func (c *cluster) kill(s *server) {
 	}
 }
 
-// cutGossip separates some servers from the others, or nobody if there are none. Raft still reaches all.
+// cutGossip separates some servers from the others, or nobody if there are none. Raft still reaches
+// all.
 func (c *cluster) cutGossip(side ...*server) {
 	inside := make(map[netip.Addr]bool)
 	for _, s := range side {

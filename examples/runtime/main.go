@@ -103,7 +103,8 @@ func (d *driver) stop() {
 	d.isStopped = true
 }
 
-// leave tells the other members that this one leaves. NotifyDefunct follows when some have answered.
+// leave tells the other members that this one leaves. NotifyDefunct follows when some have
+// answered.
 func (d *driver) leave() {
 	err := d.input(func() error {
 		return d.core.Leave(d)

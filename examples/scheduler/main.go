@@ -1,11 +1,13 @@
-// Scheduler runs a job every second, on exactly one of several members. Start it in three terminals:
+// Scheduler runs a job every second, on exactly one of several members. Start it in three
+// terminals:
 //
 //	go run ./examples/scheduler -name a -bind :7946 -dir /tmp/a
 //	go run ./examples/scheduler -name b -bind :7947 -dir /tmp/b localhost:7946
 //	go run ./examples/scheduler -name c -bind :7948 -dir /tmp/c localhost:7946
 //
-// A new group waits 30 seconds before its first grant. Then stop the member that prints, and another one takes over:
-// at once after Ctrl-C, and after five seconds if it was killed. Jobs that fall due in between are skipped.
+// A new group waits 30 seconds before its first grant. Then stop the member that prints, and
+// another one takes over: at once after Ctrl-C, and after five seconds if it was killed. Jobs that
+// fall due in between are skipped.
 package main
 
 import (
@@ -25,8 +27,9 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// A job does the work that is due at a time. A process can freeze in the middle of it and go on after its lease has
-// ended, so whatever the job writes to should refuse a smaller token than the greatest that it has seen.
+// A job does the work that is due at a time. A process can freeze in the middle of it and go on
+// after its lease has ended, so whatever the job writes to should refuse a smaller token than the
+// greatest that it has seen.
 type job func(ctx context.Context, due time.Time, token uint64)
 
 // schedule runs the job at each full second while this member holds the lease, until ctx ends.
@@ -34,7 +37,8 @@ func schedule(ctx context.Context, group *leader.Group, do job) error {
 	for {
 		err := group.Lead(ctx, "scheduler", func(ctx context.Context, lease *leader.Lease) error {
 			for {
-				// The previous holder may have run the job of the current second, so begin with the next one.
+				// The previous holder may have run the job of the current second, so begin with the
+				// next one.
 				due := time.Now().Truncate(time.Second).Add(time.Second)
 				select {
 				case <-ctx.Done():

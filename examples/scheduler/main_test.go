@@ -19,7 +19,8 @@ import (
 // names are the members. All of them vote, so a majority remains when two are cut off.
 var names = []string{"a", "b", "c", "d", "e"}
 
-// A cluster runs schedulers, in memory or as processes. A member keeps its directory when it restarts.
+// A cluster runs schedulers, in memory or as processes. A member keeps its directory when it
+// restarts.
 type cluster interface {
 	start(member int, withSeeds bool)
 	stop(member int)
@@ -77,7 +78,8 @@ func cutOff(c cluster, members ...int) {
 // A tally counts the jobs of a scenario.
 type tally struct{ ran, twice, missed int }
 
-// check plays a scenario. No job may run twice, and none may be missed except at the start and in a takeover.
+// check plays a scenario. No job may run twice, and none may be missed except at the start and in a
+// takeover.
 func (s scenario) check(t testing.TB, c cluster) tally {
 	for i := range names {
 		c.start(i, i > 0)

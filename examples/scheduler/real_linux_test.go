@@ -25,7 +25,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// BenchmarkScheduler plays the scenarios with real processes in network namespaces, which needs root.
+// BenchmarkScheduler plays the scenarios with real processes in network namespaces, which needs
+// root.
 func BenchmarkScheduler(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("it needs an idle machine: set SELKIE_REAL=1")

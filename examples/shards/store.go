@@ -33,8 +33,8 @@ func newStore(node *selkie.Node) *store {
 	return &store{node: node, shards: make(map[string]map[string]value)}
 }
 
-// follow hands shards over whenever keys move, until ctx ends. A new watch begins with a snapshot, so starting one every
-// second repeats the handovers that have failed.
+// follow hands shards over whenever keys move, until ctx ends. A new watch begins with a snapshot,
+// so starting one every second repeats the handovers that have failed.
 func (s *store) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		round, cancel := context.WithTimeout(ctx, time.Second)
@@ -89,7 +89,8 @@ func (s *store) accept(shard string, values map[string]value) bool {
 	return true
 }
 
-// leave hands all shards over before the member leaves. It gives up when ctx ends, and then says why shards are lost.
+// leave hands all shards over before the member leaves. It gives up when ctx ends, and then says
+// why shards are lost.
 func (s *store) leave(ctx context.Context) error {
 	if err := s.node.Drain("shutting down"); err != nil { // From now on it owns no shard, and accepts none.
 		return err

@@ -1,7 +1,8 @@
-// Package access compares whom the members of a cluster admit, and says whether a key rotation, a revocation or a
-// change of CA has reached all of them. It does no IO.
+// Package access compares whom the members of a cluster admit, and says whether a key rotation, a
+// revocation or a change of CA has reached all of them. It does no IO.
 //
-// The commands, the API and the web UI all show its findings. A member that has not answered is never counted as fine.
+// The commands, the API and the web UI all show its findings. A member that has not answered is
+// never counted as fine.
 package access
 
 import (
@@ -21,7 +22,8 @@ import (
 type Member struct {
 	Name string `json:"name"` // the address if it has none
 	Addr string `json:"addr"`
-	// Unknown says why the member has not answered. One that is too old still has the Keys that it has announced.
+	// Unknown says why the member has not answered. One that is too old still has the Keys that it
+	// has announced.
 	Unknown Reason `json:"unknown,omitempty"`
 	inspect.Access
 }
@@ -101,8 +103,8 @@ const (
 	maxNamed    = 10 // members in one sentence
 )
 
-// Judge says whether all members refuse the key and the certificate of the question. If there is neither, it says
-// whether they all admit the same.
+// Judge says whether all members refuse the key and the certificate of the question. If there is
+// neither, it says whether they all admit the same.
 func Judge(e Evidence) Report {
 	r := Report{Members: e.Members}
 	add := func(check string, found []Finding) {
@@ -138,8 +140,8 @@ func Judge(e Evidence) Report {
 	return r
 }
 
-// unknowns are the findings for members that have not answered. Members leave in every ordinary cluster, so that is
-// no cause for a warning.
+// unknowns are the findings for members that have not answered. Members leave in every ordinary
+// cluster, so that is no cause for a warning.
 var unknowns = []struct {
 	reason Reason
 	Finding
@@ -151,8 +153,8 @@ var unknowns = []struct {
 	{Unlisted, Finding{Level: Skipped, Text: "are gone, and that only other members list", Remedy: "run the check on a member that has been running for longer"}},
 }
 
-// WithUnlisted adds the members that are missing from a list although their peers report them as absent. skip says
-// which of those the operator has ruled out.
+// WithUnlisted adds the members that are missing from a list although their peers report them as
+// absent. skip says which of those the operator has ruled out.
 func WithUnlisted(members []Member, skip func(inspect.Absent) bool) []Member {
 	addrs, running := make(map[string]bool), make(map[string]bool)
 	for _, m := range members {

@@ -16,7 +16,8 @@ import (
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-// agreeing returns three members that accept the key "new", trust one CA, and have revoked the certificate in question.
+// agreeing returns three members that accept the key "new", trust one CA, and have revoked the
+// certificate in question.
 func agreeing() *Evidence {
 	e := &Evidence{}
 	for i := range 3 {
@@ -31,8 +32,8 @@ func agreeing() *Evidence {
 	return e
 }
 
-// withOldKey gives each member one relation to the key "old": k keeps it, g has it in its grace period, d has dropped
-// it, - lacks it, and o keeps it and is too old to say more.
+// withOldKey gives each member one relation to the key "old": k keeps it, g has it in its grace
+// period, d has dropped it, - lacks it, and o keeps it and is too old to say more.
 func withOldKey(relations string) func(*Evidence) {
 	return func(e *Evidence) {
 		for i, relation := range relations {

@@ -17,7 +17,8 @@ func (m Member) trustsAllOf(other Member) bool {
 	return !slices.ContainsFunc(other.Trust.CAs, func(ca tcplink.CA) bool { return !slices.Contains(m.Trust.CAs, ca) })
 }
 
-// compareCAs reports each CA that only some members trust. compareRevocations names the unknown members.
+// compareCAs reports each CA that only some members trust. compareRevocations names the unknown
+// members.
 func compareCAs(members []Member) (found []Finding) {
 	members = where(members, hasKnownTrust)
 	cas := make(map[string]tcplink.CA)
@@ -42,7 +43,8 @@ func compareCAs(members []Member) (found []Finding) {
 	return found
 }
 
-// compareRevocations reports the members whose revocations differ from those in the latest list of each issuer.
+// compareRevocations reports the members whose revocations differ from those in the latest list of
+// each issuer.
 func compareRevocations(members []Member) []Finding {
 	found := unknown(members)
 	if custom := where(members, func(m Member) bool { return hasAnswered(m) && !m.Trust.IsKnown }); len(custom) > 0 {
@@ -59,8 +61,8 @@ func compareRevocations(members []Member) []Finding {
 	return OrFine(found, "%s has the same revocations: %s", everybody(members), cmp.Or(strings.Join(lists, ", "), "none"))
 }
 
-// latestLists returns the latest list of each issuer that any member has. Of two from the same second, the longer one
-// counts as the later.
+// latestLists returns the latest list of each issuer that any member has. Of two from the same
+// second, the longer one counts as the later.
 func latestLists(members []Member) []tcplink.RevocationList {
 	var all []tcplink.RevocationList
 	for _, m := range members {
@@ -97,7 +99,8 @@ func compareList(members []Member, latest tcplink.RevocationList) (found []Findi
 	return found
 }
 
-// refusalOfCertificate reports the members that admit the holder of the certificate in the question, or may do so.
+// refusalOfCertificate reports the members that admit the holder of the certificate in the
+// question, or may do so.
 func refusalOfCertificate(members []Member) []Finding {
 	found := unknown(members)
 	var admitting []Member

@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/inspect"
 )
 
-// ParseChain takes one certificate and the CAs above it from a PEM file, in any order. That certificate comes
-// first in the result. Other blocks, such as a private key, are left out.
+// ParseChain takes one certificate and the CAs above it from a PEM file, in any order. That
+// certificate comes first in the result. Other blocks, such as a private key, are left out.
 func ParseChain(text []byte) ([]*x509.Certificate, error) {
 	all, err := certificatesIn(text)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package api has the bodies of the admin API that package client does not export: requests, and answers that it
-// returns as plain values. Programs rely on their JSON field names. It also has the rules for requests, which the
-// server, the client and the commands share.
+// Package api has the bodies of the admin API that package client does not export: requests, and
+// answers that it returns as plain values. Programs rely on their JSON field names. It also has the
+// rules for requests, which the server, the client and the commands share.
 package api
 
 import (
@@ -41,8 +41,9 @@ type QueryRequest struct {
 	TimeoutSeconds float64           `json:"timeout_seconds"`
 }
 
-// All is the value of QueryRequest.To that selects all members, or all that match Tags. An agent of release 0.2
-// rejects it, which keeps that agent from ignoring Tags and sending the query to every member.
+// All is the value of QueryRequest.To that selects all members, or all that match Tags. An agent of
+// release 0.2 rejects it, which keeps that agent from ignoring Tags and sending the query to every
+// member.
 const All = "*"
 
 type PingRequest struct {
@@ -116,7 +117,8 @@ type NewKeyRequest struct {
 	Force bool   `json:"force,omitempty"` // Force accepts the key although it was retired.
 }
 
-// An AccessRequest asks all members which credentials they accept. If it names none, their answers are compared.
+// An AccessRequest asks all members which credentials they accept. If it names none, their answers
+// are compared.
 type AccessRequest struct {
 	RefusesKey         string  `json:"refuses_key,omitempty"`         // The key is given by its ID.
 	RefusesCertificate string  `json:"refuses_certificate,omitempty"` // The certificate and its CAs are in PEM format.

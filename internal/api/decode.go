@@ -18,10 +18,12 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// Decode reads the body of a request into the struct that req points to, and applies the rules of its type.
-// parameters are the names in the query of the URL. The error is a sentence for the client.
+// Decode reads the body of a request into the struct that req points to, and applies the rules of
+// its type. parameters are the names in the query of the URL. The error is a sentence for the
+// client.
 //
-// The body is one JSON object in UTF-8 or UTF-16. The names of its fields may be in any letter case.
+// The body is one JSON object in UTF-8 or UTF-16. The names of its fields may be in any letter
+// case.
 func Decode(body []byte, parameters []string, req any) error {
 	return fieldsOf(req).decode(body, parameters, req)
 }
@@ -163,7 +165,8 @@ func (f *fields) take(name string, value json.RawMessage) error {
 	return store(field, value, f.places[field])
 }
 
-// store decodes a field's value into the pointer place. A JSON null leaves the destination unchanged.
+// store decodes a field's value into the pointer place. A JSON null leaves the destination
+// unchanged.
 func store(field string, value json.RawMessage, place any) error {
 	if err := checkElements(field, value, place); err != nil {
 		return err
@@ -182,8 +185,8 @@ func wrongKind(field string, value json.RawMessage, place any) error {
 	return fmt.Errorf("%s must be %s, not %s", field, kindFor(place), shown(value))
 }
 
-// checkElements checks a list or an object before it is decoded. Package json would allocate memory for every element,
-// and an error for each one that does not fit.
+// checkElements checks a list or an object before it is decoded. Package json would allocate memory
+// for every element, and an error for each one that does not fit.
 func checkElements(field string, value json.RawMessage, place any) error {
 	switch place.(type) {
 	case *[]string:
@@ -209,7 +212,8 @@ func checkLength(field string, container json.RawMessage) error {
 	return nil
 }
 
-// isListOfBytes reports whether package json can read a list as bytes, which it accepts besides base64.
+// isListOfBytes reports whether package json can read a list as bytes, which it accepts besides
+// base64.
 func isListOfBytes(list json.RawMessage) bool {
 	for value := range elements(list) {
 		if string(value) == "null" {
@@ -258,8 +262,8 @@ func checkObject(field string, object json.RawMessage) error {
 // escapes matches the escapes that matter for surrogates: a backslash, a pair, and half of a pair.
 var escapes = regexp.MustCompile(`\\\\|(?i:\\ud[89ab]..\\ud[c-f]..|\\ud[89a-f]..)`)
 
-// isUnicode reports whether the strings in valid JSON can be decoded as they are. Package json would put
-// U+FFFD in place of invalid bytes and of half a surrogate pair.
+// isUnicode reports whether the strings in valid JSON can be decoded as they are. Package json
+// would put U+FFFD in place of invalid bytes and of half a surrogate pair.
 func isUnicode(value []byte) bool {
 	for rest := value; ; {
 		at := escapes.FindIndex(rest)
@@ -306,7 +310,8 @@ func kindOf(value json.RawMessage) string {
 	return "a number"
 }
 
-// shown describes a value for an error: by its kind, or literally if it is a number, which may be out of range.
+// shown describes a value for an error: by its kind, or literally if it is a number, which may be
+// out of range.
 func shown(value json.RawMessage) string {
 	if kind := kindOf(value); kind != "a number" {
 		return kind

@@ -24,7 +24,8 @@ var requests = map[string]reflect.Type{
 	"evict": reflect.TypeFor[EvictRequest](), "sync": reflect.TypeFor[SyncRequest](),
 }
 
-// decoded returns what Decode makes of a body, in JSON. A route may be followed by ? and a parameter.
+// decoded returns what Decode makes of a body, in JSON. A route may be followed by ? and a
+// parameter.
 func decoded(route string, body []byte) (string, error) {
 	words := strings.Split(route, "?")
 	req := reflect.New(requests[words[0]]).Interface()
@@ -164,8 +165,8 @@ func TestClearRequestIsRead(t *testing.T) {
 	}
 }
 
-// rewritten returns a body with its fields in another order and letter case, with other spaces, and in
-// another encoding.
+// rewritten returns a body with its fields in another order and letter case, with other spaces, and
+// in another encoding.
 func rewritten(random *rand.Rand, body string) []byte {
 	pick := func(texts ...string) string { return texts[random.IntN(len(texts))] }
 	space := func() string { return pick("", " ", "\t", "\n", "\r\n  ") }

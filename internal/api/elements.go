@@ -5,14 +5,17 @@ import (
 	"iter"
 )
 
-// These limits are checked before a body is decoded, because an element of three bytes takes many times that in memory.
+// These limits are checked before a body is decoded, because an element of three bytes takes many
+// times that in memory.
 const (
 	maxFields = 256
-	// maxElements limits a list or an object of strings. It is more than the number of tags that fit into 64 KiB.
+	// maxElements limits a list or an object of strings. It is more than the number of tags that
+	// fit into 64 KiB.
 	maxElements = 32768
 )
 
-// elements returns the elements of a valid JSON list, or the members of a valid object, without copying them.
+// elements returns the elements of a valid JSON list, or the members of a valid object, without
+// copying them.
 func elements(container []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		inner := bytes.TrimSpace(container[1 : len(container)-1])

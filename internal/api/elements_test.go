@@ -52,7 +52,8 @@ func TestListsUpToTheLimitAreAccepted(t *testing.T) {
 	assert.Must(t, Decode([]byte(`{"unset":[`+repeated(`"a,b"`, 32768)+`]}`), nil, &tags))
 	assert.Equal(t, "the keys", len(tags.Unset), 32768)
 
-	// Some JSON libraries write bytes as a list of numbers, whose length only the size of the body limits.
+	// Some JSON libraries write bytes as a list of numbers, whose length only the size of the body
+	// limits.
 	var broadcast BroadcastRequest
 	assert.Must(t, Decode([]byte(`{"payload":[`+repeated("0, 255 ,null", 20000)+`]}`), nil, &broadcast))
 	assert.Equal(t, "the payload", broadcast.Payload, slices.Repeat([]byte{0, 255, 0}, 20000))

@@ -2,7 +2,8 @@ package api
 
 import "time"
 
-// These times say how long an agent takes to end. The shipped unit and manifests must allow for them.
+// These times say how long an agent takes to end. The shipped unit and manifests must allow for
+// them.
 const (
 	// DefaultLeaveTimeout is the default of --leave-timeout.
 	DefaultLeaveTimeout = 5 * time.Second

@@ -9,14 +9,16 @@ import (
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
-// These are the names under which other stores offer an expiry or a condition, in lower case and without separators.
+// These are the names under which other stores offer an expiry or a condition, in lower case and
+// without separators.
 var (
 	expiryNames    = strings.Fields("ttl ttlseconds ttlms ex px expire expires expiry expiration expirationttl expiresin expiresat expireat maxage lease leaseid")
 	conditionNames = strings.Fields("cas nx xx prevvalue prevexist previndex ifabsent ifexists ifnotexists ifmatch ifnonematch " +
 		"ifunmodifiedsince expected expectedvalue expectedrevision oldvalue compare acquire release version revision options")
 )
 
-// CheckWriteOption returns an error if a field, parameter or header asks for something that maps cannot do.
+// CheckWriteOption returns an error if a field, parameter or header asks for something that maps
+// cannot do.
 func CheckWriteOption(name string) error {
 	plain := strings.ToLower(strings.NewReplacer("_", "", "-", "").Replace(strings.TrimSpace(name)))
 	switch {
@@ -46,7 +48,8 @@ func (r *WriteRequest) check(f *fields) error {
 		r.Key = string(r.KeyBytes)
 	}
 	if r.Deleted {
-		// A client may delete an entry by sending it back as read, with its value. value_text alone suggests a mistake.
+		// A client may delete an entry by sending it back as read, with its value. value_text alone
+		// suggests a mistake.
 		if len(r.Value) == 0 && r.ValueText != nil && *r.ValueText != "" {
 			return errors.New("deleted is true, and there is a value: give one of them")
 		}

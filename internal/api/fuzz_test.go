@@ -44,8 +44,9 @@ func TestEveryRequestTypeIsFuzzedAndHasASeed(t *testing.T) {
 
 var goWords = regexp.MustCompile(`json: |Go (struct|value)|float64|uint8`)
 
-// FuzzDecode reads each body as every type of request. An error is one line without the names of Go. A request that is
-// accepted keeps its limits and survives a round trip, and a write has the key that package json reads.
+// FuzzDecode reads each body as every type of request. An error is one line without the names of
+// Go. A request that is accepted keeps its limits and survives a round trip, and a write has the
+// key that package json reads.
 func FuzzDecode(f *testing.F) {
 	for _, c := range clearRequests {
 		f.Add([]byte(c[1]))

@@ -13,8 +13,9 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// Addressed returns the addresses that text refers to, or nil if it is not an IP address. A missing port means the
-// default port. If listed lacks that address but has others with the same IP, Addressed returns those instead.
+// Addressed returns the addresses that text refers to, or nil if it is not an IP address. A missing
+// port means the default port. If listed lacks that address but has others with the same IP,
+// Addressed returns those instead.
 func Addressed(text string, listed iter.Seq[netip.AddrPort]) []netip.AddrPort {
 	parsed, err := input.ParseAddress(text, 0)
 	at, isIP := parsed.Literal()
@@ -46,7 +47,8 @@ type uncarried string
 func (u uncarried) Error() string { return string(u) }
 func (uncarried) Unwrap() error   { return errors.ErrUnsupported }
 
-// CheckMapName refuses map names that cannot be a URL path segment. The error wraps [errors.ErrUnsupported].
+// CheckMapName refuses map names that cannot be a URL path segment. The error wraps
+// [errors.ErrUnsupported].
 func CheckMapName(name string) error {
 	switch name {
 	case "":
@@ -66,7 +68,8 @@ func MapPath(name string) string {
 	return "/api/v1/maps/" + segment
 }
 
-// CheckText refuses a key or a tag that is not valid UTF-8, which JSON requires. The error wraps [errors.ErrUnsupported].
+// CheckText refuses a key or a tag that is not valid UTF-8, which JSON requires. The error wraps
+// [errors.ErrUnsupported].
 func CheckText(texts ...string) error {
 	for _, text := range texts {
 		if !utf8.ValidString(text) {

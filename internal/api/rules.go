@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// A checked request has rules beyond the types of its fields. check also normalizes it: texts become bytes, and
-// spaces around addresses and ids are dropped.
+// A checked request has rules beyond the types of its fields. check also normalizes it: texts
+// become bytes, and spaces around addresses and ids are dropped.
 type checked interface{ check(*fields) error }
 
 func (f *fields) has(name string) bool    { return f.given[name] != nil && !f.isNull(name) }
@@ -29,7 +29,8 @@ func (f *fields) require(names ...string) error {
 	return nil
 }
 
-// expect checks optional fields. If none of them is given, it refuses an unknown field, which is probably a misspelling.
+// expect checks optional fields. If none of them is given, it refuses an unknown field, which is
+// probably a misspelling.
 func (f *fields) expect(names ...string) error {
 	if f.unknown == "" || slices.ContainsFunc(names, f.has) {
 		return nil
@@ -125,7 +126,8 @@ func (r *ForgetRequest) check(f *fields) error { return f.requireWord("addr", &r
 func (r *KeyRequest) check(f *fields) error    { return f.requireWord("id", &r.ID) }
 func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.Key) }
 
-// Validation is strict, because the answer to a misspelt or empty request could be mistaken for proof of a revocation.
+// Validation is strict, because the answer to a misspelt or empty request could be mistaken for
+// proof of a revocation.
 func (r *AccessRequest) check(f *fields) error {
 	if err := f.onlyKnown(); err != nil {
 		return err
@@ -145,7 +147,8 @@ func (r *AccessRequest) check(f *fields) error {
 func (*DrainRequest) check(f *fields) error  { return f.refuseUnknown() }
 func (*ResumeRequest) check(f *fields) error { return f.refuseUnknown() }
 
-// refuseUnknown refuses any unknown field, because the client may have meant it to name another member or a service.
+// refuseUnknown refuses any unknown field, because the client may have meant it to name another
+// member or a service.
 func (f *fields) refuseUnknown() error {
 	if f.unknown == "" {
 		return nil
@@ -153,7 +156,8 @@ func (f *fields) refuseUnknown() error {
 	return fmt.Errorf("%s is not known: the request is for the member that gets it, with all its services", f.unknown)
 }
 
-// CheckLeave refuses a request to leave that names a member, or has too many fields to tell. It ignores any other body.
+// CheckLeave refuses a request to leave that names a member, or has too many fields to tell. It
+// ignores any other body.
 func CheckLeave(body []byte, parameters []string) error {
 	names := slices.Clone(parameters)
 	if object, err := objectIn(body); err == nil {

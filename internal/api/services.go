@@ -30,7 +30,8 @@ type Registered struct {
 	Addr netip.AddrPort `json:"addr"`
 }
 
-// A DeregisterRequest removes an instance. It may have the other fields of a RegisterRequest, which are ignored.
+// A DeregisterRequest removes an instance. It may have the other fields of a RegisterRequest, which
+// are ignored.
 type DeregisterRequest RegisterRequest
 
 // A DrainServiceRequest drains one service of the agent that gets it.
@@ -44,13 +45,15 @@ type ResumeServiceRequest struct {
 	Service string `json:"service"`
 }
 
-// A Changed answers a DeregisterRequest or a ResumeServiceRequest. It is false if there was nothing to do.
+// A Changed answers a DeregisterRequest or a ResumeServiceRequest. It is false if there was nothing
+// to do.
 type Changed struct {
 	Changed bool `json:"changed"`
 }
 
 func (r *RegisterRequest) check(f *fields) error {
-	// Other registries accept a health check here. Reject unknown fields, so that one is not silently ignored.
+	// Other registries accept a health check here. Reject unknown fields, so that one is not
+	// silently ignored.
 	if err := cmp.Or(f.onlyKnown(), f.requireInstance(&r.Service, &r.Addr), f.require("ttl_seconds")); err != nil {
 		return err
 	}

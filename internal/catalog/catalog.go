@@ -1,16 +1,21 @@
-// Package catalog has the rules that decide to which endpoints of a service callers are sent. The library applies them,
-// and DNS and the HTTP API read its answer. The package has no state. Its inputs are the member list, the time, and the
-// evidence of the node's own pings. docs/internals/endpoints.md gives the reasons.
+// Package catalog has the rules that decide to which endpoints of a service callers are sent. The
+// library applies them, and DNS and the HTTP API read its answer. The package has no state. Its
+// inputs are the member list, the time, and the evidence of the node's own pings.
+// docs/internals/endpoints.md gives the reasons.
 //
 //   - E1. A healthy offer of an active member is an endpoint, unless its process is proven gone.
-//   - E2. A silent member is avoided once another endpoint of the service has answered a later ping.
-//   - E3. If others still reach a silent member, perhaps only gossip is blocked. Then E2 applies only if half of the
-//     endpoints remain.
-//   - E4. A suspect with two accusers is avoided before it is silent, if half remain and the node is not cut off.
-//   - E5. The offers of an agent that has left for a restart stay for [servicetag.RestartTime], because its servers still run.
-//   - E6. While the node is cut off, members that are down stay as stale endpoints of each service of which nobody answers.
-//   - E7. An earlier holder of a service's lease is not an endpoint, and neither is a standby beside
-//     the present holder.
+//   - E2. A silent member is avoided once another endpoint of the service has answered a later
+//     ping.
+//   - E3. If others still reach a silent member, perhaps only gossip is blocked. Then E2 applies
+//     only if half of the endpoints remain.
+//   - E4. A suspect with two accusers is avoided before it is silent, if half remain and the node
+//     is not cut off.
+//   - E5. The offers of an agent that has left for a restart stay for [servicetag.RestartTime],
+//     because its servers still run.
+//   - E6. While the node is cut off, members that are down stay as stale endpoints of each service
+//     of which nobody answers.
+//   - E7. An earlier holder of a service's lease is not an endpoint, and neither is a standby
+//     beside the present holder.
 package catalog
 
 import (
@@ -71,11 +76,13 @@ type Finding struct {
 	IsReachedByOthers bool
 }
 
-// A Census has the absent members whose servers may still run: those that were declared down for their silence, and those
-// that have left for a restart. It lacks members that are back at another address. It never changes.
+// A Census has the absent members whose servers may still run: those that were declared down for
+// their silence, and those that have left for a restart. It lacks members that are back at another
+// address. It never changes.
 type Census map[netip.AddrPort]Member
 
-// DependsOnTime reports whether the result of [Census.Judge] can change while the members and the evidence do not.
+// DependsOnTime reports whether the result of [Census.Judge] can change while the members and the
+// evidence do not.
 func (c Census) DependsOnTime() bool {
 	for _, m := range c {
 		if !m.LeftForRestart.IsZero() {
@@ -92,7 +99,8 @@ type Judgement struct {
 	restarting map[netip.AddrPort]bool
 }
 
-// Judge combines the absent members with the ping results to assess which members can serve at the time now.
+// Judge combines the absent members with the ping results to assess which members can serve at the
+// time now.
 func (c Census) Judge(e *Evidence, now time.Time) Judgement {
 	j := Judgement{census: c, evidence: e, restarting: make(map[netip.AddrPort]bool)}
 	for at, m := range c {
@@ -124,7 +132,8 @@ const (
 // IsEndpoint reports whether callers are sent to an offer.
 func (s Status) IsEndpoint() bool { return s == Usable || s == Stale || s == Kept }
 
-// Trouble returns a human-readable reason why the member behind a healthy offer seems unreachable, or "".
+// Trouble returns a human-readable reason why the member behind a healthy offer seems unreachable,
+// or "".
 func (s Status) Trouble() string {
 	switch s {
 	case Kept:
@@ -155,7 +164,8 @@ func (j Judgement) tally(offers []Member) tally {
 		t.usable++
 		switch f := j.evidence.Findings[m.Addr]; {
 		case m.Self:
-			// A node that gets no answer at all may be overloaded, and must not send all calls to itself.
+			// A node that gets no answer at all may be overloaded, and must not send all calls to
+			// itself.
 			t.answered = max(t.answered, j.evidence.Answered)
 			t.hasSelf = true
 		case f.Silent != 0:
@@ -168,7 +178,8 @@ func (j Judgement) tally(offers []Member) tally {
 	return t
 }
 
-// Choose returns the status of each offer of one service. offers lists the members of its healthy, undrained offers.
+// Choose returns the status of each offer of one service. offers lists the members of its healthy,
+// undrained offers.
 func (j Judgement) Choose(service string, offers []Member) []Status {
 	t := j.tally(offers)
 	if t.silent < t.usable { // A former witness vouches only while an endpoint remains that may answer.
@@ -198,7 +209,8 @@ func (j Judgement) Choose(service string, offers []Member) []Status {
 	return statuses
 }
 
-// mayOnlySeemAbsent reports whether the node is cut off, and has lost a member or missed its return for that reason.
+// mayOnlySeemAbsent reports whether the node is cut off, and has lost a member or missed its return
+// for that reason.
 func (j Judgement) mayOnlySeemAbsent(at netip.AddrPort) bool {
 	m, isListed := j.census[at]
 	if !isListed || j.evidence.CutOff.IsZero() {
@@ -207,8 +219,9 @@ func (j Judgement) mayOnlySeemAbsent(at netip.AddrPort) bool {
 	return j.evidence.Findings[at].Silent != 0 || m.IsRestarting(j.evidence.CutOff)
 }
 
-// avoidAccused applies rule E4: it excludes suspects with several accusers if half of the endpoints remain, not counting silent
-// ones. Lost packets and broken links get healthy members accused, so a suspect stays while it answers this node.
+// avoidAccused applies rule E4: it excludes suspects with several accusers if half of the endpoints
+// remain, not counting silent ones. Lost packets and broken links get healthy members accused, so a
+// suspect stays while it answers this node.
 func (j Judgement) avoidAccused(offers []Member, statuses []Status) {
 	var accused []int
 	listed, silent := 0, 0

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Await receives from a channel. If the context ends first, it returns the cause. If both are ready, either may win.
+// Await receives from a channel. If the context ends first, it returns the cause. If both are
+// ready, either may win.
 func Await[T any](ctx context.Context, c <-chan T) error {
 	select {
 	case <-c:

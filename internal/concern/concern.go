@@ -1,5 +1,6 @@
-// Package concern describes what can be wrong. Each [Kind] has its level and its remedy here, and the code that notices
-// a fault names the kind. The health, the metrics and 'selkie doctor' never derive either from a text.
+// Package concern describes what can be wrong. Each [Kind] has its level and its remedy here, and
+// the code that notices a fault names the kind. The health, the metrics and 'selkie doctor' never
+// derive either from a text.
 package concern
 
 import (
@@ -35,7 +36,8 @@ const (
 	AreaAgent    Area = "agent"
 )
 
-// Areas returns all areas. Of two concerns with the same level, that of the earlier area makes the headline.
+// Areas returns all areas. Of two concerns with the same level, that of the earlier area makes the
+// headline.
 func Areas() []Area {
 	return []Area{AreaMembers, AreaLeases, AreaServices, AreaMaps, AreaAccess, AreaAgent}
 }
@@ -54,7 +56,8 @@ func (k Kind) With(text string) Concern { return Concern{k, text} }
 // WithRemedy returns a special case of this kind.
 func (k Kind) WithRemedy(remedy string) Kind { return Kind{k.Area, k.Level, k.Headline, remedy} }
 
-// A Concern is one thing that is wrong. With the level [OK], it deserves a look but leaves the cluster healthy.
+// A Concern is one thing that is wrong. With the level [OK], it deserves a look but leaves the
+// cluster healthy.
 type Concern struct {
 	Kind
 	Text string `json:"text"`

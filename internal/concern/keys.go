@@ -2,8 +2,8 @@ package concern
 
 import "github.com/selkie-go/selkie/internal/nokey"
 
-// A KeyUse names the members that encrypt with a key, accept it and refuse it. Each list is written for people, and
-// leaves out the members whose keys are unknown.
+// A KeyUse names the members that encrypt with a key, accept it and refuse it. Each list is written
+// for people, and leaves out the members whose keys are unknown.
 type KeyUse struct {
 	ID, Using, Accepting, Refusing string
 	IsPrimary                      bool // This member encrypts with the key.

@@ -57,7 +57,8 @@ var (
 	SharedServer      = Connections.WithRemedy("correct the program: it has to serve TLS with that server for as long as its node runs")
 )
 
-// The causes of the problem "certificate". They are only warnings, because any stranger can present a bad certificate.
+// The causes of the problem "certificate". They are only warnings, because any stranger can present
+// a bad certificate.
 var (
 	Certificate          = problems["certificate"]
 	LostCRL              = Certificate.WithRemedy("put that list or a later one into --tls-ca, and repair whatever downloads it; do not restart this member before that")
@@ -87,8 +88,8 @@ func OwnCertificate(cause Kind) Kind {
 	return Kind{AreaAccess, Failure, "This agent's certificate is not accepted", cause.Remedy}
 }
 
-// The kinds that follow from an agent's view of the cluster. An empty headline is replaced by one that names the
-// members or services.
+// The kinds that follow from an agent's view of the cluster. An empty headline is replaced by one
+// that names the members or services.
 var (
 	MembersDown      = Kind{AreaMembers, Warning, "", "'selkie why MEMBER' has the cause; 'selkie remove MEMBER' removes one that is gone for good"}
 	SharedName       = Kind{AreaMembers, Warning, "", "give each member its own --name; cloned machines may have the same host name or configuration"}
@@ -124,7 +125,8 @@ var warningRemedies = map[string]string{
 	"handlers": "look for 'event command failed' in the log, which has the handler's output",
 }
 
-// OfWarning returns the kind of an agent's warning. It leaves the cluster healthy, unless an agent without seeds is alone.
+// OfWarning returns the kind of an agent's warning. It leaves the cluster healthy, unless an agent
+// without seeds is alone.
 func OfWarning(name string, isAlone bool) Kind {
 	if name == "seeds" && isAlone {
 		return Kind{AreaAgent, Failure, "This agent has no seed to ask", warningRemedies[name]}

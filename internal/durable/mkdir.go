@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// MkdirAll is [os.MkdirAll], and flushes the parent of each directory that it makes. Otherwise a power
-// failure may remove a new directory with all files that were flushed in it.
+// MkdirAll is [os.MkdirAll], and flushes the parent of each directory that it makes. Otherwise a
+// power failure may remove a new directory with all files that were flushed in it.
 func MkdirAll(path string, mode fs.FileMode) error { return host.mkdirAll(path, mode) }
 
 func (d disk) mkdirAll(path string, mode fs.FileMode) error {

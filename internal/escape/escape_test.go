@@ -117,7 +117,8 @@ func FuzzQuote(f *testing.F) {
 	})
 }
 
-// unquote reverses [Quote]. It returns nothing if a shell could expand the word or find the end of its quotes early.
+// unquote reverses [Quote]. It returns nothing if a shell could expand the word or find the end of
+// its quotes early.
 func unquote(word string) string {
 	if IsWord(word) {
 		return word

@@ -2,7 +2,8 @@ package escape
 
 import "strings"
 
-// Plain is like [Short] for a web page, where a text needs no quotes because it does not go to a shell.
+// Plain is like [Short] for a web page, where a text needs no quotes because it does not go to a
+// shell.
 func Plain(s string) string {
 	s = beginning(s)
 	if strings.TrimSpace(s) == "" {

@@ -9,8 +9,9 @@ import (
 // maxPeriods is how many periods of failure, outage or drain an [Activity] keeps.
 const maxPeriods = 1024
 
-// An Activity records when endpoints failed, when services had no usable endpoint, and when members were drained. Unlike
-// a [History], it is not saved. The zero value is empty. Any goroutine may use it.
+// An Activity records when endpoints failed, when services had no usable endpoint, and when members
+// were drained. Unlike a [History], it is not saved. The zero value is empty. Any goroutine may use
+// it.
 type Activity struct {
 	mu       sync.Mutex
 	members  map[string]Member // The key is the address. Only members that are drained or have offers are kept.
@@ -18,7 +19,8 @@ type Activity struct {
 	periods  []period          // The oldest period comes first.
 }
 
-// A subject is what a period is about: a member, a service, or an endpoint of a service on a member.
+// A subject is what a period is about: a member, a service, or an endpoint of a service on a
+// member.
 type subject struct{ member, service, endpoint string }
 
 // A period is a time in which a subject was in trouble or was drained.
@@ -36,7 +38,8 @@ const (
 	outage  = "outage"
 )
 
-// Note records a member's current services and drain state. Passing a Member with only Addr set forgets that member.
+// Note records a member's current services and drain state. Passing a Member with only Addr set
+// forgets that member.
 func (a *Activity) Note(now time.Time, m Member) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,7 +73,8 @@ func (p period) continues(other period) bool {
 	return p.subject == other.subject && p.word == other.word
 }
 
-// troublesOf returns a period for the drain of a member, or else for each of its failing or drained offers.
+// troublesOf returns a period for the drain of a member, or else for each of its failing or drained
+// offers.
 func troublesOf(m Member) (all []period) {
 	if m.Drained != "" {
 		return []period{{subject: subject{member: m.Addr}, word: drained, name: m.Name, reason: m.Drained}}
@@ -87,8 +91,9 @@ func troublesOf(m Member) (all []period) {
 	return all
 }
 
-// recount replaces the offers of a member in the tallies. An outage begins when a service loses its last usable
-// endpoint, so a service that is only starting has no outage, and neither does a fully drained one.
+// recount replaces the offers of a member in the tallies. An outage begins when a service loses its
+// last usable endpoint, so a service that is only starting has no outage, and neither does a fully
+// drained one.
 func (a *Activity) recount(old, current []Offer, now time.Time) {
 	before := make(map[string]Tally)
 	add := func(offers []Offer, n int) {
@@ -135,7 +140,8 @@ func (a *Activity) end(s subject, now time.Time) {
 	}
 }
 
-// outcome labels a service whose troubles have ended: "recovered", or "not served" if no endpoint is left to take calls.
+// outcome labels a service whose troubles have ended: "recovered", or "not served" if no endpoint
+// is left to take calls.
 func (a *Activity) outcome(service string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -62,7 +62,8 @@ type Entry struct {
 	Cut    bool   `json:"cut,omitempty"`
 }
 
-// PageOfMap returns the page at offset, or else the last page, of the entries whose keys contain find in any letter case.
+// PageOfMap returns the page at offset, or else the last page, of the entries whose keys contain
+// find in any letter case.
 func PageOfMap(name string, entries iter.Seq2[string, []byte], find string, offset int) MapPage {
 	type entry struct {
 		key   string
@@ -102,7 +103,8 @@ func describeEntry(key string, value []byte) Entry {
 	return e
 }
 
-// isBinary reports whether a value is not UTF-8, or has control characters that neither texts nor terminals use.
+// isBinary reports whether a value is not UTF-8, or has control characters that neither texts nor
+// terminals use.
 func isBinary(value []byte) bool {
 	return !utf8.Valid(value) || slices.ContainsFunc(value, func(b byte) bool { return b < ' ' && !strings.ContainsRune("\a\t\n\r\x1b", rune(b)) })
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 )
 
-// A Health is the overall status of a cluster, as one agent sees it. The web UI's headline, 'selkie top', 'selkie
-// doctor' and the metric selkie_health_level all show it.
+// A Health is the overall status of a cluster, as one agent sees it. The web UI's headline, 'selkie
+// top', 'selkie doctor' and the metric selkie_health_level all show it.
 type Health struct {
 	Level    concern.Level     `json:"health"` // The worst concern sets the level.
 	Headline string            `json:"headline"`
@@ -31,7 +31,8 @@ func (h Health) Details() []concern.Concern {
 	return slices.DeleteFunc(slices.Clone(h.Concerns), func(c concern.Concern) bool { return c.Text == h.Headline+"." })
 }
 
-// Health assesses the cluster's health from the state of its members and services, and from the agent's own status.
+// Health assesses the cluster's health from the state of its members and services, and from the
+// agent's own status.
 func (s *Scene) Health(a Agent) Health { return s.health(a, s.services()) }
 
 func (s *Scene) health(a Agent, services []Service) Health {
@@ -69,8 +70,8 @@ func brief(kind concern.Kind, headline string) concern.Concern {
 
 func (s *Scene) activeMembers() int { return len(s.namesIn(alive)) + len(s.namesIn(suspect)) }
 
-// memberConcern summarizes the members' states. Members that are down cause only a warning. If a service or the
-// leases depend on them, that outage is reported separately.
+// memberConcern summarizes the members' states. Members that are down cause only a warning. If a
+// service or the leases depend on them, that outage is reported separately.
 func (s *Scene) memberConcern() concern.Concern {
 	downs, suspects := s.namesIn(down), s.namesIn(suspect)
 	all := len(s.members) - len(s.namesIn(left)) - len(s.namesIn(moved))
@@ -96,7 +97,8 @@ func (s *Scene) memberConcern() concern.Concern {
 	return brief(concern.MembersWell, fmt.Sprintf("All %s members are alive%s", number(all), s.recentMoves()))
 }
 
-// maxHealthScore is the highest local health score that is not reported. The alert SelkieUnhealthy has the same threshold.
+// maxHealthScore is the highest local health score that is not reported. The alert SelkieUnhealthy
+// has the same threshold.
 const maxHealthScore = 2
 
 // concerns returns the concerns that follow from the status of the agent itself.
@@ -114,7 +116,8 @@ func (a Agent) concerns(isAlone bool) (all []concern.Concern) {
 	if a.NotReady != "" && !hasFailure(concern.AreaMembers) {
 		all = append(all, concern.NotReady.With("This agent is not ready: "+a.NotReady+"."))
 	}
-	// The agent reports a lost quorum of lease voters only after a few seconds, so cover the time until then.
+	// The agent reports a lost quorum of lease voters only after a few seconds, so cover the time
+	// until then.
 	if l := a.Leases; l != nil && l.IsUnavailable && !hasFailure(concern.AreaLeases) {
 		all = append(all, concern.SilentVoters.With("The holders of leases are unknown: "+l.Unavailable+"."))
 	}

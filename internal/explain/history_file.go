@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A savedEpisode is an [Episode] in the file. Episodes are also part of the admin API, which must be
-// able to change without changing the file.
+// A savedEpisode is an [Episode] in the file. Episodes are also part of the admin API, which must
+// be able to change without changing the file.
 type savedEpisode struct {
 	Name        string     `json:"name"`
 	Generation  uint64     `json:"generation"`

@@ -41,9 +41,9 @@ func (t *LabelTally) Add(o Offer) {
 	}
 }
 
-// Lost returns each LABEL.NAME that has no usable endpoint for an unplanned reason, in sorted order.
-// It returns none if the whole service has no endpoint, which says more, or if the agent does not
-// know its cluster.
+// Lost returns each LABEL.NAME that has no usable endpoint for an unplanned reason, in sorted
+// order. It returns none if the whole service has no endpoint, which says more, or if the agent
+// does not know its cluster.
 func (t *LabelTally) Lost(knowsCluster bool) (names []string) {
 	if !t.isServing || !knowsCluster {
 		return nil

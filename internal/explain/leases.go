@@ -57,7 +57,8 @@ func (t Tenure) Length(now time.Time) string {
 	return span(now.Sub(t.From))
 }
 
-// shown returns a copy for display, with at most maxHolders holders and how long each has held its lease.
+// shown returns a copy for display, with at most maxHolders holders and how long each has held its
+// lease.
 func (l *Leases) shown(now time.Time) *Leases {
 	if l == nil {
 		return nil
@@ -126,7 +127,8 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 	return l
 }
 
-// GroupBy groups elements by key, preserving their order. The groups are ordered by their first elements.
+// GroupBy groups elements by key, preserving their order. The groups are ordered by their first
+// elements.
 func GroupBy[T any](all []T, key func(T) string) (groups [][]T) {
 	places := make(map[string]int)
 	for _, element := range all {

@@ -9,13 +9,15 @@ import (
 	"github.com/selkie-go/selkie/internal/lineage"
 )
 
-// moved is the state shown for a member that is gone but has rejoined under the same name at another address.
+// moved is the state shown for a member that is gone but has rejoined under the same name at
+// another address.
 const moved = "moved"
 
 // MarkMoves sets MovedTo of the members that have moved.
 func MarkMoves(members []Member) { markMoves(members, nil) }
 
-// markMoves is like MarkMoves, but prefers the history's departure times, which stay accurate when this agent restarts.
+// markMoves is like MarkMoves, but prefers the history's departure times, which stay accurate when
+// this agent restarts.
 func markMoves(members []Member, episodes map[string][]Episode) {
 	byName := make(map[string][]lineage.Process)
 	for i, m := range members {

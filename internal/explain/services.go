@@ -23,13 +23,16 @@ type Offer struct {
 
 	Down    bool `json:"-"` // The member is down.
 	Expired bool `json:"-"` // The offer was registered, and its TTL has ended.
-	// Expected says that the offer's failure is a normal state: a drain, a standby or a first check.
+	// Expected says that the offer's failure is a normal state: a drain, a standby or a first
+	// check.
 	Expected bool `json:"-"`
-	// Labelled has each LABEL.NAME that selects the offer, separated by spaces to keep offers comparable.
+	// Labelled has each LABEL.NAME that selects the offer, separated by spaces to keep offers
+	// comparable.
 	Labelled string `json:"-"`
 }
 
-// A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge a service by it.
+// A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge
+// a service by it.
 type Tally struct{ offered, serving, drained, failing, unreachable, down, expired int }
 
 // Add counts an offer n times. A negative n subtracts it.
@@ -55,7 +58,8 @@ func (t *Tally) Add(o Offer, n int) {
 // isOut reports an unplanned outage: no instance is serving, and not all of them are drained.
 func (t *Tally) isOut() bool { return t.serving == 0 && t.offered > t.drained }
 
-// Kind returns what is wrong with the service, or zero. An agent that does not know its cluster declares no outage.
+// Kind returns what is wrong with the service, or zero. An agent that does not know its cluster
+// declares no outage.
 func (t *Tally) Kind(knowsCluster bool) concern.Kind {
 	switch isOut := t.isOut() && knowsCluster; {
 	case isOut && t.expired+t.drained == t.offered:
@@ -121,7 +125,8 @@ const (
 	maxDrains   = 10
 )
 
-// services counts the usable offers of each service, and says why the others are unusable. The worst hit services come first.
+// services counts the usable offers of each service, and says why the others are unusable. The
+// worst hit services come first.
 func (s *Scene) services() []Service {
 	byName := make(map[string]*Service)
 	for _, m := range s.members {
@@ -161,8 +166,9 @@ func listReasons(names map[string][]string, onDrained int) string {
 	return strings.Join(parts, " · ")
 }
 
-// serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that are drained or
-// have failing or unreachable endpoints. An agent that has not joined knows too little to declare an outage.
+// serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning
+// for those that are drained or have failing or unreachable endpoints. An agent that has not joined
+// knows too little to declare an outage.
 //
 // A label without an endpoint is only a warning, because it may be an idle colour or a canary.
 func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.Concern) {
@@ -218,7 +224,8 @@ func (s *Scene) drained() []Member {
 	return slices.DeleteFunc(slices.Clone(s.members), func(m Member) bool { return m.Drained == "" })
 }
 
-// drains returns a sentence for each of up to maxDrains drained members, and one that counts the rest.
+// drains returns a sentence for each of up to maxDrains drained members, and one that counts the
+// rest.
 func (s *Scene) drains() []string {
 	drained, all := s.drained(), []string{}
 	for _, m := range drained[:min(len(drained), maxDrains)] {

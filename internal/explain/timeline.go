@@ -23,8 +23,8 @@ const (
 	maxMarks      = 32 // The limit applies to the lane of a service or a drain.
 )
 
-// timeline returns the lanes of members, services, drains and leases, the latest first, and how many it leaves out. Each
-// kind has a limit of its own, so that none displaces another.
+// timeline returns the lanes of members, services, drains and leases, the latest first, and how
+// many it leaves out. Each kind has a limit of its own, so that none displaces another.
 func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more int) {
 	members := s.lanes(verdicts)
 	lanes = members[:min(len(members), maxLanes)]
@@ -53,7 +53,8 @@ func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more
 // memberOf returns the present name of the member of a period, or the name that it had then.
 func (s *Scene) memberOf(p period) string { return cmp.Or(s.byAddr[p.member].Name, p.name) }
 
-// marks converts the latest periods to bars on the timeline. Outages come last, so that they are drawn on top.
+// marks converts the latest periods to bars on the timeline. Outages come last, so that they are
+// drawn on top.
 func (s *Scene) marks(periods []period) []Mark {
 	var outages, others []Mark
 	for _, p := range periods {
@@ -84,7 +85,8 @@ func (s *Scene) drainLane(periods []period) Lane {
 	return l
 }
 
-// serviceLane describes a service's latest outage and latest failed or drained endpoint. Ongoing periods take precedence.
+// serviceLane describes a service's latest outage and latest failed or drained endpoint. Ongoing
+// periods take precedence.
 func (s *Scene) serviceLane(periods []period) Lane {
 	l := Lane{Kind: LaneService, Name: periods[0].service, Marks: s.marks(periods), at: periods[len(periods)-1].from}
 	var lastOutage, lastEndpoint period

@@ -26,8 +26,8 @@ type Address struct {
 }
 
 // ParseAddress reads "host:port", or a host alone, which gets the given port. An IPv6 address needs
-// brackets only before a port. Blanks and quotes around it are ignored. An error begins with the quoted
-// address.
+// brackets only before a port. Blanks and quotes around it are ignored. An error begins with the
+// quoted address.
 func ParseAddress(s string, port uint16) (Address, error) {
 	a, err := Split(s, port)
 	if err == nil {

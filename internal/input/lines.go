@@ -6,8 +6,8 @@ import (
 	"unicode"
 )
 
-// Lines returns the lines of a text without their ends, numbered from 1. A line ends with LF or CRLF, and in
-// a text without any LF with CR.
+// Lines returns the lines of a text without their ends, numbered from 1. A line ends with LF or
+// CRLF, and in a text without any LF with CR.
 func Lines(text string) iter.Seq2[int, string] {
 	end := "\n"
 	if !strings.Contains(text, end) {
@@ -24,8 +24,9 @@ func Lines(text string) iter.Seq2[int, string] {
 	}
 }
 
-// IsBlank reports whether r is a space, or one of the invisible characters that copying leaves in a text: a
-// space of no width, a mark of direction, the byte order mark of an appended file, or the end of a file of DOS.
+// IsBlank reports whether r is a space, or one of the invisible characters that copying leaves in a
+// text: a space of no width, a mark of direction, the byte order mark of an appended file, or the
+// end of a file of DOS.
 func IsBlank(r rune) bool {
 	return unicode.IsSpace(r) || strings.ContainsRune("\u200b\u200e\u200f\u2060\ufeff\x1a", r)
 }
@@ -36,7 +37,8 @@ func Trim(s string) string { return strings.TrimFunc(s, IsBlank) }
 // Words splits s at blanks.
 func Words(s string) []string { return strings.FieldsFunc(s, IsBlank) }
 
-// CutComment splits a line before a # that is its first character or follows a blank. The value is trimmed.
+// CutComment splits a line before a # that is its first character or follows a blank. The value is
+// trimmed.
 func CutComment(line string) (value, comment string) {
 	afterBlank := true
 	for i, r := range line {
@@ -48,8 +50,8 @@ func CutComment(line string) (value, comment string) {
 	return Trim(line), ""
 }
 
-// Unquote returns s without the quotes around it, and whether it had any. It knows no escapes, so a text with
-// the same quote inside is returned as it is.
+// Unquote returns s without the quotes around it, and whether it had any. It knows no escapes, so a
+// text with the same quote inside is returned as it is.
 func Unquote(s string) (string, bool) {
 	for _, pair := range [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}} {
 		rest, opens := strings.CutPrefix(s, pair[0])
@@ -60,8 +62,8 @@ func Unquote(s string) (string, bool) {
 	return s, false
 }
 
-// Bare returns a value without a comment, and without blanks and quotes around it. It is for values that
-// cannot contain these, such as addresses, numbers and keywords.
+// Bare returns a value without a comment, and without blanks and quotes around it. It is for values
+// that cannot contain these, such as addresses, numbers and keywords.
 func Bare(s string) string {
 	s, _ = CutComment(s)
 	s, _ = Unquote(s)

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// ParseSeed reads the address of another member, see [ParseAddress]. It needs a host, and its port is not 0.
-// The prefix dns+ changes nothing: other programs require it for names with several addresses.
+// ParseSeed reads the address of another member, see [ParseAddress]. It needs a host, and its port
+// is not 0. The prefix dns+ changes nothing: other programs require it for names with several
+// addresses.
 func ParseSeed(s string) (Address, error) {
 	s = Bare(s)
 	rest, dns := CutKeyword(s, "dns+")
@@ -26,9 +27,10 @@ func ParseSeed(s string) (Address, error) {
 	}
 }
 
-// SplitSeeds returns the seeds in a text, for [ParseSeed]. Lines and commas separate them, and a comment may
-// end a line. Blanks separate them only if each has a dot or a colon, so that a sentence does not become a list
-// of hosts. A line with a number among its parts is not split, because the number may be meant as a port.
+// SplitSeeds returns the seeds in a text, for [ParseSeed]. Lines and commas separate them, and a
+// comment may end a line. Blanks separate them only if each has a dot or a colon, so that a
+// sentence does not become a list of hosts. A line with a number among its parts is not split,
+// because the number may be meant as a port.
 func SplitSeeds(text string) (seeds []string) {
 	for _, line := range Lines(text) {
 		seeds = append(seeds, seedsInLine(line)...)
@@ -86,8 +88,8 @@ func (l *SeedList) Err() error {
 	}
 }
 
-// Seeds reads a file or an output with seeds in each line, see [SplitSeeds]. It returns the good ones as
-// "host:port", also with an error, which names wrong lines.
+// Seeds reads a file or an output with seeds in each line, see [SplitSeeds]. It returns the good
+// ones as "host:port", also with an error, which names wrong lines.
 func Seeds(b []byte) ([]string, error) {
 	text, err := Text(b)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package input reads text and addresses as people and their editors write them. The library, the API and
-// the commands share it, so that a form that one of them takes works in all.
+// Package input reads text and addresses as people and their editors write them. The library, the
+// API and the commands share it, so that a form that one of them takes works in all.
 package input
 
 import (
@@ -10,8 +10,9 @@ import (
 	"io"
 )
 
-// Text returns b without a byte order mark, and converted to UTF-8 if it is UTF-16. Without a mark, UTF-16
-// is recognised by the zero byte of a first character in ASCII. Other bytes are returned as they are.
+// Text returns b without a byte order mark, and converted to UTF-8 if it is UTF-16. Without a mark,
+// UTF-16 is recognised by the zero byte of a first character in ASCII. Other bytes are returned as
+// they are.
 func Text(b []byte) ([]byte, error) {
 	mark, order, err := encodingOf(b)
 	if err != nil {

@@ -12,8 +12,8 @@ const maxToken = 16 << 10
 // A Token is the secret that clients of the admin API send in a header.
 type Token struct {
 	Value string
-	// Also is what a client may send instead, or empty. It is the value without its quotes, or the only line
-	// of a file with its comment, which a client may pass on unread.
+	// Also is what a client may send instead, or empty. It is the value without its quotes, or the
+	// only line of a file with its comment, which a client may pass on unread.
 	Also string
 }
 
@@ -32,8 +32,8 @@ func ParseToken(s string) (Token, error) {
 	return Token{Value: s}, nil
 }
 
-// TokenFile reads a file with one token, and any comments and empty lines. If the file has a single word,
-// that is the token even if it begins with #.
+// TokenFile reads a file with one token, and any comments and empty lines. If the file has a single
+// word, that is the token even if it begins with #.
 func TokenFile(b []byte) (Token, error) {
 	text, err := Text(b)
 	if err != nil {

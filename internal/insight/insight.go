@@ -1,5 +1,5 @@
-// Package insight tells other packages of this repository how far the member list of a node can be trusted, without
-// adding to the public API. Any goroutine may use it.
+// Package insight tells other packages of this repository how far the member list of a node can be
+// trusted, without adding to the public API. Any goroutine may use it.
 package insight
 
 import (
@@ -32,7 +32,8 @@ type Report struct {
 	Knowledge Knowledge
 	// Why says why the node does not know its cluster. It is nil if it does.
 	Why error
-	// LacksMaps says that the node is waiting for the maps of its cluster, or has copied only a part of them.
+	// LacksMaps says that the node is waiting for the maps of its cluster, or has copied only a
+	// part of them.
 	LacksMaps bool
 	// MayLackEntries says that the node must not deny a key: it lacks the maps, or has not found
 	// its cluster. That stays so if it leaves or is closed meanwhile.
@@ -70,8 +71,8 @@ var Problems func(node any) []concern.Problem
 // FactsOf returns a selkie.Member as the rules for endpoints see it. Package selkie sets it.
 var FactsOf func(member any) catalog.Member
 
-// TroubleOf says why a selkie.EndpointSet avoids the usable offers of the member at an address, or keeps them although the
-// member is silent. It is empty otherwise. Package selkie sets it.
+// TroubleOf says why a selkie.EndpointSet avoids the usable offers of the member at an address, or
+// keeps them although the member is silent. It is empty otherwise. Package selkie sets it.
 var TroubleOf func(set any, member netip.AddrPort) string
 
 // KeyOf returns a value with the methods Watch and WatchBatches of a *selkie.Map, which report only
@@ -87,27 +88,31 @@ var EndpointsVersion func(node any) any
 // sets it.
 var FenceOf func(node any, service string) catalog.Fence
 
-// NextEndpoints returns a channel that is closed when the pings of a *selkie.Node may have changed its endpoints, which
-// causes no event. Package selkie sets it.
+// NextEndpoints returns a channel that is closed when the pings of a *selkie.Node may have changed
+// its endpoints, which causes no event. Package selkie sets it.
 var NextEndpoints func(node any) <-chan struct{}
 
-// IsTooOldForFirstKey asks a member of a *selkie.Node whether its release lacks selkie.NoKey. It returns false if the
-// member does not answer. Package selkie sets it.
+// IsTooOldForFirstKey asks a member of a *selkie.Node whether its release lacks selkie.NoKey. It
+// returns false if the member does not answer. Package selkie sets it.
 var IsTooOldForFirstKey func(ctx context.Context, node any, member swim.ID) bool
 
-// AnswersAccess finds out whether a member of a *selkie.Node can be asked whom it admits. Package selkie sets it.
+// AnswersAccess finds out whether a member of a *selkie.Node can be asked whom it admits. Package
+// selkie sets it.
 var AnswersAccess func(ctx context.Context, node any, member swim.ID) (bool, error)
 
-// SetRetiredKeys gives a *selkie.Node the ends of the grace periods of retired keys by ID, for its answers to that
-// question and for its saved state. The map must not change afterwards. Package selkie sets it.
+// SetRetiredKeys gives a *selkie.Node the ends of the grace periods of retired keys by ID, for its
+// answers to that question and for its saved state. The map must not change afterwards. Package
+// selkie sets it.
 var SetRetiredKeys func(node any, ends map[string]time.Time)
 
-// Forgotten returns the addresses of the members that a *selkie.Node was told to forget. Package selkie sets it.
+// Forgotten returns the addresses of the members that a *selkie.Node was told to forget. Package
+// selkie sets it.
 var Forgotten func(node any) map[netip.AddrPort]bool
 
-// FruitlessSeeds names the seed sources of a *selkie.Node that give no address, with the reasons. Package selkie sets it.
+// FruitlessSeeds names the seed sources of a *selkie.Node that give no address, with the reasons.
+// Package selkie sets it.
 var FruitlessSeeds func(node any) string
 
-// InspectMaps returns why a node of a cluster would set the maps in a data directory aside, or fail to start with them.
-// Package selkie sets it.
+// InspectMaps returns why a node of a cluster would set the maps in a data directory aside, or fail
+// to start with them. Package selkie sets it.
 var InspectMaps func(dir, cluster string) (reason string, err error)

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// AccessQuestion is answered with an [Access]. A certificate and its chain may follow, in DER. Only members with
-	// the feature Access may be asked, because others would hand the question to their program.
+	// AccessQuestion is answered with an [Access]. A certificate and its chain may follow, in DER.
+	// Only members with the feature Access may be asked, because others would hand the question to
+	// their program.
 	AccessQuestion = "\x00selkie access "
 	// MaxChain is the most bytes of those certificates.
 	MaxChain = 32 << 10
@@ -21,17 +22,19 @@ const (
 
 // Access is the answer to [AccessQuestion], in JSON.
 type Access struct {
-	// Keys has the IDs of the keys that the member accepts, the primary one first. If it needs neither a key nor a
-	// certificate, it has "none".
+	// Keys has the IDs of the keys that the member accepts, the primary one first. If it needs
+	// neither a key nor a certificate, it has "none".
 	Keys []string `json:"keys,omitempty"`
-	// Retired has the end of the grace period of each retired key. Those that are not among Keys have ended.
+	// Retired has the end of the grace period of each retired key. Those that are not among Keys
+	// have ended.
 	Retired map[string]time.Time `json:"retired,omitempty"`
 
 	IsTLS   bool            `json:"tls,omitempty"`
 	Trust   tcplink.Trust   `json:"trust,omitzero"`
 	Verdict tcplink.Verdict `json:"certificate,omitzero"` // on the certificate in the question
 
-	// Absent has members that it lists as down or as having left, the former first. Whoever asks may not know them.
+	// Absent has members that it lists as down or as having left, the former first. Whoever asks
+	// may not know them.
 	Absent []Absent `json:"absent,omitempty"`
 }
 
@@ -53,10 +56,12 @@ func (n Node) answerAccess(chain []byte) ([]byte, error) {
 	return json.Marshal(answer)
 }
 
-// maxListed bounds each list of an answer, because comparing members takes time in the square of their lengths.
+// maxListed bounds each list of an answer, because comparing members takes time in the square of
+// their lengths.
 const maxListed = 1024
 
-// IsPlausible reports whether an answer says how its member admits others, and is small enough to be compared.
+// IsPlausible reports whether an answer says how its member admits others, and is small enough to
+// be compared.
 func (a Access) IsPlausible() bool {
 	return (len(a.Keys) > 0 || a.IsTLS) && max(len(a.Keys), len(a.Trust.CAs), len(a.Trust.Lists)) <= maxListed
 }

@@ -1,6 +1,6 @@
-// Package inspect has the requests that every node answers itself: for its version, for the members that it reaches,
-// and for whom it admits. They are plain requests with a reserved payload, because agents of release 0.2 send and
-// answer the first two that way.
+// Package inspect has the requests that every node answers itself: for its version, for the members
+// that it reaches, and for whom it admits. They are plain requests with a reserved payload, because
+// agents of release 0.2 send and answer the first two that way.
 package inspect
 
 import (
@@ -20,8 +20,9 @@ import (
 const (
 	// VersionQuestion is answered with a [Version].
 	VersionQuestion = "\x00selkie version"
-	// SurveyQuestion asks a node to ping members, and is answered with a [Survey]. Their addresses follow,
-	// with spaces between them. Without any it pings all members, unless that would take a handshake with each.
+	// SurveyQuestion asks a node to ping members, and is answered with a [Survey]. Their addresses
+	// follow, with spaces between them. Without any it pings all members, unless that would take a
+	// handshake with each.
 	SurveyQuestion = "\x00selkie survey "
 	// MaxSurveyed is the most addresses in a question.
 	MaxSurveyed = 24
@@ -29,7 +30,8 @@ const (
 	pingTime    = 3 * time.Second // for one ping, which is repeated every second
 	pingsAtOnce = 64
 	maxTried    = 6
-	// maxHandshakes replaces maxTried where connections are scarce, and then also limits the pings to active members.
+	// maxHandshakes replaces maxTried where connections are scarce, and then also limits the pings
+	// to active members.
 	maxHandshakes = 3
 )
 
@@ -46,8 +48,8 @@ type Survey struct {
 	Active int              `json:"active"`
 	Digest uint32           `json:"digest"` // of the active addresses
 
-	// Paths has the results with up to 6 of the active members. It is nil if the question names members, and in
-	// answers of release 0.2.
+	// Paths has the results with up to 6 of the active members. It is nil if the question names
+	// members, and in answers of release 0.2.
 	Paths map[string]Paths `json:"paths"`
 	// Problems has only the kinds: the texts name files and commands.
 	Problems []string `json:"problems"`
@@ -61,7 +63,8 @@ type Paths struct {
 	IsStreamUntried bool `json:"stream_untried,omitempty"` // the transport has no streams
 }
 
-// ParseSurvey reads an answer. It is not ok if a program on release 0.2 has answered in place of its node.
+// ParseSurvey reads an answer. It is not ok if a program on release 0.2 has answered in place of
+// its node.
 func ParseSurvey(text []byte) (s Survey, ok bool) {
 	err := json.Unmarshal(text, &s)
 	return s, err == nil && s.RTTs != nil
@@ -82,11 +85,13 @@ type Node struct {
 	Problems []string
 	Access   func(chain []byte) (Access, error)
 
-	// SavesConnections says that the cluster is too large for every member to connect to all others.
+	// SavesConnections says that the cluster is too large for every member to connect to all
+	// others.
 	SavesConnections bool
 }
 
-// Answer answers a payload for which [IsQuestion] holds. A survey leaves out members that have left.
+// Answer answers a payload for which [IsQuestion] holds. A survey leaves out members that have
+// left.
 func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 	if chain, isAccess := bytes.CutPrefix(question, []byte(AccessQuestion)); isAccess {
 		return n.answerAccess(chain)
@@ -122,8 +127,9 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 	return json.Marshal(s)
 }
 
-// targets returns the members to ping, and those whose other paths are tried. The latter are the active ones that
-// follow our address, so in a cluster of any size each is tried equally often. If isSparse, the pings end with them.
+// targets returns the members to ping, and those whose other paths are tried. The latter are the
+// active ones that follow our address, so in a cluster of any size each is tried equally often. If
+// isSparse, the pings end with them.
 func (n Node) targets(members []swim.Member[swim.ID], isSparse bool) (pinged, tried []swim.ID) {
 	first, _ := slices.BinarySearchFunc(members, n.Self.Addr(), func(m swim.Member[swim.ID], at swim.Addr) int { return m.ID.Addr().Compare(at) })
 	for _, m := range slices.Concat(members[first:], members[:first]) {
@@ -172,8 +178,8 @@ func (n Node) pingAll(ctx context.Context, ids []swim.ID) map[string]int64 {
 	return rtts
 }
 
-// ping returns the round trip to a member, or a negative one. It pings more often after the first second, so
-// that loss does not look like a firewall.
+// ping returns the round trip to a member, or a negative one. It pings more often after the first
+// second, so that loss does not look like a firewall.
 func (n Node) ping(ctx context.Context, id swim.ID) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, pingTime)
 	defer cancel()

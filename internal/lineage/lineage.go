@@ -1,4 +1,5 @@
-// Package lineage tells from generations and times whether a member has rejoined, restarted, or moved to another address.
+// Package lineage tells from generations and times whether a member has rejoined, restarted, or
+// moved to another address.
 package lineage
 
 import (
@@ -14,17 +15,20 @@ const (
 	minMillis   = 1e11 // smaller generations are not milliseconds; those of foca are seconds
 )
 
-// IsSameProcess reports whether a generation is that of the same process as an earlier one at its address.
+// IsSameProcess reports whether a generation is that of the same process as an earlier one at its
+// address.
 func IsSameProcess(earlier, later uint64) bool {
 	return later == earlier || (earlier >= minMillis && later-earlier <= maxRenewals)
 }
 
-// IsNewProcess reports whether a generation certainly belongs to another process than an earlier one at its address.
+// IsNewProcess reports whether a generation certainly belongs to another process than an earlier
+// one at its address.
 func IsNewProcess(earlier, later uint64) bool {
 	return earlier >= minMillis && later-earlier >= minRestart
 }
 
-// moveOverlap is how long before we saw a member go its successor may have started. A verdict takes time.
+// moveOverlap is how long before we saw a member go its successor may have started. A verdict takes
+// time.
 const moveOverlap = time.Minute
 
 // A Process is a member with a name.
@@ -35,8 +39,9 @@ type Process struct {
 	Went, LastHeard time.Time
 }
 
-// Moved returns the processes of one name that have moved, and their latest successor. A process has moved if it is gone,
-// and the next one began after it was last heard of. Processes that ran at the same time only share a name.
+// Moved returns the processes of one name that have moved, and their latest successor. A process
+// has moved if it is gone, and the next one began after it was last heard of. Processes that ran at
+// the same time only share a name.
 func Moved(namesakes []Process) (moved []Process, successor Process) {
 	slices.SortFunc(namesakes, func(a, b Process) int { return cmp.Compare(b.Generation, a.Generation) })
 	isShared := slices.ContainsFunc(namesakes[1:], func(p Process) bool { return p.IsActive })

@@ -79,8 +79,8 @@ func list(all []address) string {
 	return strings.Join(names, ", ")
 }
 
-// address returns the one address of the interface. Link-local ones do not count, because an interface has
-// them while it still waits for its real one.
+// address returns the one address of the interface. Link-local ones do not count, because an
+// interface has them while it still waits for its real one.
 func (i Interface) address(bound netip.Addr) (netip.Addr, error) {
 	usable := slices.DeleteFunc(slices.Clone(i.Addrs), netip.Addr.IsLinkLocalUnicast)
 	switch {
@@ -95,8 +95,8 @@ func (i Interface) address(bound netip.Addr) (netip.Addr, error) {
 	return only(i.Name, addressesOf([]Interface{i}), bound, netip.Addr{})
 }
 
-// inSubnet returns the one address of the machine in a subnet. Loopback and link-local addresses count only
-// in a subnet of their kind.
+// inSubnet returns the one address of the machine in a subnet. Loopback and link-local addresses
+// count only in a subnet of their kind.
 func (m Machine) inSubnet(s string, bound netip.Addr) (netip.Addr, error) {
 	subnet, err := netip.ParsePrefix(s)
 	if err != nil {
@@ -116,8 +116,9 @@ func (m Machine) inSubnet(s string, bound netip.Addr) (netip.Addr, error) {
 	return only(s, matches, bound, written)
 }
 
-// only returns the single address among the matches of a setting, or that of the socket, or the one that was
-// written. A floating address does not count beside a single other one. The matches are of one family.
+// only returns the single address among the matches of a setting, or that of the socket, or the one
+// that was written. A floating address does not count beside a single other one. The matches are of
+// one family.
 func only(setting string, matches []address, bound, written netip.Addr) (netip.Addr, error) {
 	if bound.Is4() && matches[0].ip.Is6() {
 		return netip.Addr{}, absent("%q matches only IPv6, and the socket at %v has only IPv4", setting, bound)

@@ -1,5 +1,6 @@
-// Package localaddr finds the address that a member binds to or advertises. It may be given as an IP address,
-// a host name, an interface or a subnet, so that one configuration serves many machines.
+// Package localaddr finds the address that a member binds to or advertises. It may be given as an
+// IP address, a host name, an interface or a subnet, so that one configuration serves many
+// machines.
 package localaddr
 
 import (
@@ -25,16 +26,16 @@ type Machine struct {
 	IsListed   func(ctx context.Context, host string) bool // the hosts file has it
 }
 
-// An Absent is the error for an address that the machine does not have at the moment, or a name that
-// cannot be looked up. Unlike other errors, it may end without a change of the setting.
+// An Absent is the error for an address that the machine does not have at the moment, or a name
+// that cannot be looked up. Unlike other errors, it may end without a change of the setting.
 type Absent struct{ error }
 
 func (e Absent) Unwrap() error { return e.error }
 
 func absent(format string, args ...any) error { return Absent{fmt.Errorf(format, args...)} }
 
-// Bind returns the address to listen at. Without a host that is 127.0.0.1, and without a port 7946. IPv4 is
-// preferred. An error begins with the quoted address or host.
+// Bind returns the address to listen at. Without a host that is 127.0.0.1, and without a port 7946.
+// IPv4 is preferred. An error begins with the quoted address or host.
 func (m Machine) Bind(ctx context.Context, s string) (netip.AddrPort, error) {
 	found, err := m.find(ctx, s, netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), input.DefaultPort), netip.Addr{})
 	if err != nil {
@@ -43,8 +44,9 @@ func (m Machine) Bind(ctx context.Context, s string) (netip.AddrPort, error) {
 	return found[0], nil
 }
 
-// Advertise returns the addresses at which others may reach a socket, which gives a missing host or port.
-// Its family is preferred. Only a host name has several. An error begins with the quoted address or host.
+// Advertise returns the addresses at which others may reach a socket, which gives a missing host or
+// port. Its family is preferred. Only a host name has several. An error begins with the quoted
+// address or host.
 func (m Machine) Advertise(ctx context.Context, s string, bound netip.AddrPort) ([]netip.AddrPort, error) {
 	found, err := m.find(ctx, s, bound, bound.Addr())
 	switch {
@@ -58,8 +60,8 @@ func (m Machine) Advertise(ctx context.Context, s string, bound netip.AddrPort) 
 	return found, nil
 }
 
-// find returns at least one address. preset has the parts that s lacks, and bound is the address of the socket
-// if there is one.
+// find returns at least one address. preset has the parts that s lacks, and bound is the address of
+// the socket if there is one.
 func (m Machine) find(ctx context.Context, s string, preset netip.AddrPort, bound netip.Addr) (found []netip.AddrPort, err error) {
 	a, err := input.Split(s, preset.Port())
 	if err != nil {
@@ -117,11 +119,12 @@ func (e *Unknown) Error() string {
 
 func (e *Unknown) Unwrap() error { return e.lookup }
 
-// hostTime is how long a name server has to say that the name of an interface is that of a host, too.
+// hostTime is how long a name server has to say that the name of an interface is that of a host,
+// too.
 const hostTime = time.Second
 
-// isHostToo reports whether the name of an interface is meant as a host. A name server counts only if it names
-// this machine, because some answer to any name.
+// isHostToo reports whether the name of an interface is meant as a host. A name server counts only
+// if it names this machine, because some answer to any name.
 func (m Machine) isHostToo(ctx context.Context, name string, all []Interface) bool {
 	ctx, cancel := context.WithTimeout(ctx, hostTime)
 	defer cancel()
@@ -132,7 +135,8 @@ func (m Machine) isHostToo(ctx context.Context, name string, all []Interface) bo
 	return slices.ContainsFunc(ips, func(ip netip.Addr) bool { return has(all, ip) })
 }
 
-// Has reports whether an address is one of this machine. It is true if the interfaces cannot be listed.
+// Has reports whether an address is one of this machine. It is true if the interfaces cannot be
+// listed.
 func (m Machine) Has(ip netip.Addr) bool {
 	if ip.IsUnspecified() || ip.IsLoopback() {
 		return true
@@ -147,8 +151,8 @@ func (m Machine) Addresses() string {
 	return list(slices.DeleteFunc(addressesOf(all), func(a address) bool { return a.ip.IsLoopback() || a.ip.IsLinkLocalUnicast() }))
 }
 
-// OtherSource returns the address from which a socket on all addresses sends to another machine, if this machine
-// has the advertised address and that is not the one. It sends nothing.
+// OtherSource returns the address from which a socket on all addresses sends to another machine, if
+// this machine has the advertised address and that is not the one. It sends nothing.
 func (m Machine) OtherSource(ctx context.Context, advertised netip.Addr, to netip.AddrPort) netip.Addr {
 	conn, err := new(net.Dialer).DialContext(ctx, "udp", to.String())
 	if err != nil {
@@ -161,8 +165,8 @@ func (m Machine) OtherSource(ctx context.Context, advertised netip.Addr, to neti
 	return source.Addr()
 }
 
-// OfFamily returns the addresses of the family of ours, or of IPv4 if that is zero. If there is none, it
-// returns all. Addresses of IPv4 are not mapped.
+// OfFamily returns the addresses of the family of ours, or of IPv4 if that is zero. If there is
+// none, it returns all. Addresses of IPv4 are not mapped.
 func OfFamily(ips []netip.Addr, ours netip.Addr) []netip.Addr {
 	var same, all []netip.Addr
 	for _, ip := range ips {

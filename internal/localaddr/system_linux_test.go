@@ -13,7 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
-// onBusyHost calls a function on a machine with some pairs of interfaces, which have all kinds of addresses.
+// onBusyHost calls a function on a machine with some pairs of interfaces, which have all kinds of
+// addresses.
 func onBusyHost(t *testing.T, pairs int, f func()) {
 	t.Helper()
 	script := "link add p2p type veth peer name peer\naddr add 10.2.0.1 peer 10.2.0.2 dev p2p\naddr add 10.3.0.1/32 dev peer\n"

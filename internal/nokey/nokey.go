@@ -1,5 +1,6 @@
-// Package nokey defines the entry of a key ring that stands for traffic without a key. It has the form of a key, so
-// that the steps and the guards of a key rotation apply to it, but it never encrypts anything.
+// Package nokey defines the entry of a key ring that stands for traffic without a key. It has the
+// form of a key, so that the steps and the guards of a key rotation apply to it, but it never
+// encrypts anything.
 package nokey
 
 import "crypto/sha256"

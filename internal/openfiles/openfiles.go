@@ -1,5 +1,5 @@
-// Package openfiles recognises that a process has run out of file descriptors. That looks like a fault of the network or
-// of another program, because every new connection and command fails.
+// Package openfiles recognises that a process has run out of file descriptors. That looks like a
+// fault of the network or of another program, because every new connection and command fails.
 package openfiles
 
 import (
@@ -12,7 +12,8 @@ import (
 const Advice = "this process has run out of file descriptors: raise its limit (ulimit -n, or LimitNOFILE with systemd), " +
 	"or find out what holds them"
 
-// IsExhaustion reports whether an error says that the process or the system has too many open files.
+// IsExhaustion reports whether an error says that the process or the system has too many open
+// files.
 func IsExhaustion(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }

@@ -10,10 +10,10 @@ import (
 // A deletion has three ages:
 //
 //   - For Remembered, counted while a member runs that has it, it is an entry like any other.
-//   - Then it expires: it takes no room and leaves the digest. The latest maxExpired ones are still kept
-//     and repaired, so they reach members and whole partitions that were away for longer.
-//   - Then it is forgotten. A member that was away since before that drops those of its old values that
-//     the others lack, see [history.outdates].
+//   - Then it expires: it takes no room and leaves the digest. The latest maxExpired ones are still
+//     kept and repaired, so they reach members and whole partitions that were away for longer.
+//   - Then it is forgotten. A member that was away since before that drops those of its old values
+//     that the others lack, see [history.outdates].
 const (
 	// Remembered is how long a deletion is remembered at least.
 	Remembered = 72 * time.Hour
@@ -22,11 +22,13 @@ const (
 	sweepEvery = 10 * time.Minute
 	// backTime is after how long with other members an absence no longer matters.
 	backTime = 24 * time.Hour
-	// meetingLag bounds how much later than its last known meeting a member can have passed on a write.
+	// meetingLag bounds how much later than its last known meeting a member can have passed on a
+	// write.
 	meetingLag = time.Minute
 )
 
-// A history says which deletions a copy can know of. Its fields are times of stamps, and 0 means never.
+// A history says which deletions a copy can know of. Its fields are times of stamps, and 0 means
+// never.
 type history struct {
 	since     uint64 // when the oldest copy began that went into this one completely
 	away      uint64 // when an absence of more than Remembered began
@@ -45,8 +47,8 @@ func readHistory(b []byte) history {
 // witnessed reports whether a copy existed when the absence of another one began.
 func (h history) witnessed(other history) bool { return h.since != 0 && h.since <= other.away }
 
-// outdates reports whether a value that this copy lacks and the other one has may have been deleted.
-// Only a copy that was away can lose anything by this.
+// outdates reports whether a value that this copy lacks and the other one has may have been
+// deleted. Only a copy that was away can lose anything by this.
 func (h history) outdates(other history, e *Entry) bool {
 	return h.witnessed(other) && h.forgotten > other.away && e.Value != nil &&
 		e.latest().Time <= other.away+ticks(meetingLag)
@@ -67,16 +69,17 @@ type past struct {
 	unasked     bool // we are back, and have not compared entries with anybody yet
 	hasRecords  bool // we have met a member that takes records
 
-	// agreed is when our copy was last equal to another one. Unlike met, it is no earlier than the deletions that we had
-	// then, and it advances while we run, so it holds even if our wall clock is behind.
+	// agreed is when our copy was last equal to another one. Unlike met, it is no earlier than the
+	// deletions that we had then, and it advances while we run, so it holds even if our wall clock
+	// is behind.
 	agreed struct {
 		time   uint64
 		ran    time.Duration
 		writes uint64 // the number of our latest write then
 	}
 	latestDeletion uint64 // the time of its stamp
-	// keptAfter is the number of our last write before an absence that the wall clock did not show. Later writes are new,
-	// whatever their stamps say. It is nil if there was no such absence.
+	// keptAfter is the number of our last write before an absence that the wall clock did not show.
+	// Later writes are new, whatever their stamps say. It is nil if there was no such absence.
 	keptAfter *uint64
 }
 
@@ -132,7 +135,8 @@ func (p *past) noteLoaded() {
 	}
 }
 
-// isNew reports whether an entry was written after we had returned from an absence that the wall clock did not show.
+// isNew reports whether an entry was written after we had returned from an absence that the wall
+// clock did not show.
 func (p *past) isNew(e *Entry) bool { return p.keptAfter != nil && e.own > *p.keptAfter }
 
 // meet notes the history of a member with which we are about to exchange records.
@@ -140,7 +144,8 @@ func (s *Store) meet(now time.Time, theirs history) {
 	s.noteMeeting(now)
 	p := &s.past
 	p.hasRecords = true
-	// The cluster forgets a deletion only after it has run for Remembered, so we were away if we cannot have had it.
+	// The cluster forgets a deletion only after it has run for Remembered, so we were away if we
+	// cannot have had it.
 	if p.away == 0 && p.agreed.time != 0 && theirs.forgotten > p.agreed.time {
 		p.away = p.agreed.time
 		p.back = p.ran

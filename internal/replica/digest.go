@@ -2,14 +2,16 @@ package replica
 
 import "time"
 
-// This file sums up a store in a digest, and decides when a digest of another member calls for a repair.
+// This file sums up a store in a digest, and decides when a digest of another member calls for a
+// repair.
 
 const (
-	// Settled is for how long a store must be unchanged until it waits for no write. If some store always changes, an
-	// exchange begins after unsettled.
+	// Settled is for how long a store must be unchanged until it waits for no write. If some store
+	// always changes, an exchange begins after unsettled.
 	Settled   = time.Second
 	unsettled = 4 * time.Second
-	// maxVain is how often in a row an exchange that brought us nothing doubles the time to the next.
+	// maxVain is how often in a row an exchange that brought us nothing doubles the time to the
+	// next.
 	maxVain = 5
 )
 

@@ -17,7 +17,8 @@ const (
 	itemWantMetadata
 )
 
-// IsItem reports whether bytes can be an item of a store. The first byte of an item is from 16 to 31.
+// IsItem reports whether bytes can be an item of a store. The first byte of an item is from 16
+// to 31.
 func IsItem(b []byte) bool { return len(b) > 0 && b[0]>>4 == 1 }
 
 // IsEntry reports whether an item is an entry of a map or of the metadata, which asks for nothing.

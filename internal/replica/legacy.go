@@ -2,13 +2,14 @@ package replica
 
 import "time"
 
-// This file takes entries in the format of release 0.2. It has no room for the time that a deletion has
-// left, nor for the latest write to a merged value.
+// This file takes entries in the format of release 0.2. It has no room for the time that a deletion
+// has left, nor for the latest write to a merged value.
 
 // maxGossiped is how many changes are remembered as passed on.
 const maxGossiped = 1 << 12
 
-// NameOfChange returns a name that the changes of one key share, so that a later one replaces an earlier one in gossip.
+// NameOfChange returns a name that the changes of one key share, so that a later one replaces an
+// earlier one in gossip.
 func NameOfChange(item []byte) (string, error) {
 	e, err := readChange(item)
 	if err != nil {
@@ -56,7 +57,8 @@ func (s *Store) noteGossiped(sum uint64) {
 	x.gossiped[sum] = struct{}{}
 }
 
-// isAheadOfGossip reports whether an entry came as a record first. Older members still need us to pass it on.
+// isAheadOfGossip reports whether an entry came as a record first. Older members still need us to
+// pass it on.
 func (s *Store) isAheadOfGossip(sum uint64) bool {
 	_, passedOn := s.exchange.gossiped[sum]
 	return s.past.hasRecords && !passedOn && s.index.find(sum) != nil
@@ -87,8 +89,9 @@ func (s *Store) complete(now time.Time, e *Entry) *Entry {
 	return e
 }
 
-// correctClock repeats our writes that are too far ahead of our clock. It was wrong before, and members
-// of release 0.2 refuse them. Later members have accepted them, so beside one of those they stay.
+// correctClock repeats our writes that are too far ahead of our clock. It was wrong before, and
+// members of release 0.2 refuse them. Later members have accepted them, so beside one of those they
+// stay.
 func (s *Store) correctClock(now time.Time) {
 	most := timeOf(now.Add(MaxAhead))
 	if s.exchange.latestOwn <= most || s.past.hasRecords {

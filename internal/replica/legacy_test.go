@@ -41,7 +41,8 @@ func (c *cluster) sketch(a, b int) {
 	}
 }
 
-// Ten of many entries are found for two kilobytes, and a thousand for little more than what they take.
+// Ten of many entries are found for two kilobytes, and a thousand for little more than what they
+// take.
 func TestCostOfSketchesFollowsFromTheDifference(t *testing.T) {
 	for _, test := range []struct{ all, differ, most int }{{1000, 10, 2000}, {100_000, 10, 2000}, {100_000, 1000, 250_000}} {
 		if test.all > 1000 && !long.Enabled() {

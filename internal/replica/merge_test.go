@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// smallest keeps the smaller value, so neither length nor order of bytes tells which value is the merged one.
+// smallest keeps the smaller value, so neither length nor order of bytes tells which value is the
+// merged one.
 func smallest(_ string, a, b []byte) []byte { return slices.MinFunc([][]byte{a, b}, bytes.Compare) }
 
 // withFunction gives only the first stores the function.
@@ -68,7 +69,8 @@ func TestMergedValueBeatsItsPartsAtStoresWithoutTheFunction(t *testing.T) {
 	c.want(3, "k", "a")
 }
 
-// Stores 3 to 5 lack the function. They end with the values of the others, whatever they have seen before.
+// Stores 3 to 5 lack the function. They end with the values of the others, whatever they have seen
+// before.
 func TestStoresWithoutTheFunctionConverge(t *testing.T) {
 	for _, f := range []MergeFunc{union, smallest} {
 		c := newCluster(t, 6).withFunction(3, f)

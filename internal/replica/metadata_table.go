@@ -49,8 +49,9 @@ func (e versioned) size() int {
 	return Overhead + len(e.value())
 }
 
-// A metadataTable is a chained hash table of entries by owner. It takes half the memory of a map, and is quicker to
-// scan. A link is one more than an index into all, and 0 ends a chain. The zero value is empty.
+// A metadataTable is a chained hash table of entries by owner. It takes half the memory of a map,
+// and is quicker to scan. A link is one more than an index into all, and 0 ends a chain. The zero
+// value is empty.
 type metadataTable struct {
 	all     []versioned
 	buckets []uint32 // the first link of each chain; their number is a power of two
@@ -61,7 +62,8 @@ func (t *metadataTable) bucket(owner string) *uint32 {
 	return &t.buckets[maphash.String(t.seed, owner)&uint64(len(t.buckets)-1)]
 }
 
-// link returns the link to the entry of an owner, or the end of its chain. The table must have buckets.
+// link returns the link to the entry of an owner, or the end of its chain. The table must have
+// buckets.
 func (t *metadataTable) link(owner string) *uint32 {
 	link := t.bucket(owner)
 	for *link != 0 && t.all[*link-1].owner() != owner {
@@ -92,7 +94,8 @@ func (t *metadataTable) reserve(more int) {
 	}
 }
 
-// set stores an entry, and returns the one that it replaces. A full table grows by the expected number of entries.
+// set stores an entry, and returns the one that it replaces. A full table grows by the expected
+// number of entries.
 func (t *metadataTable) set(e versioned, expected int) (old versioned) {
 	if len(t.all) == cap(t.all) && t.get(e.owner()).item == "" {
 		t.reserve(expected)

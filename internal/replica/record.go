@@ -16,9 +16,9 @@ import (
 //	removal   entry without a value
 //	history   since u64 | away u64 | forgotten u64 | met u64 | ran u64
 //
-// The revision of a merged value is added to the kind of its entry, which release 0.3 does not read there.
-// Durations are in nanoseconds. On a disk, expires counts as ran does. Between members it is the time
-// that is left. It is 0 after the end.
+// The revision of a merged value is added to the kind of its entry, which release 0.3 does not read
+// there. Durations are in nanoseconds. On a disk, expires counts as ran does. Between members it is
+// the time that is left. It is 0 after the end.
 const (
 	recordValue byte = iota + 1
 	recordMerged
@@ -27,7 +27,8 @@ const (
 	recordHistory
 )
 
-// century is further ahead than any clock is wrong. A later stamp would leave no room for the next write.
+// century is further ahead than any clock is wrong. A later stamp would leave no room for the next
+// write.
 const century = 100 * 365 * 24 * time.Hour
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {
@@ -87,8 +88,8 @@ func (s *Store) AppendRecord(records []byte, e *Entry) []byte {
 	return AppendItem(records, e.record(s.past.ran))
 }
 
-// TakeRecords merges the entries of another member. It returns the first error, and takes the others all
-// the same.
+// TakeRecords merges the entries of another member. It returns the first error, and takes the
+// others all the same.
 func (s *Store) TakeRecords(now time.Time, records []byte) error {
 	return s.takeRecords(now, records, history{})
 }
@@ -131,7 +132,8 @@ func (s *Store) saveRemoval(e *Entry) {
 	}
 }
 
-// SaveHistory saves how long the store has run, and when it last met another one, unless it is empty.
+// SaveHistory saves how long the store has run, and when it last met another one, unless it is
+// empty.
 func (s *Store) SaveHistory(now time.Time) {
 	if s.Save != nil && s.tree.count > 0 {
 		s.past.saved = now

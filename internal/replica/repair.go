@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// A Repair makes our copy and that of another member equal, by a walk of both trees. We ask, and the other
-// store answers without keeping any state, so a question may be repeated. At the end each copy has what
-// the other one had at the beginning, or something later.
+// A Repair makes our copy and that of another member equal, by a walk of both trees. We ask, and
+// the other store answers without keeping any state, so a question may be repeated. At the end each
+// copy has what the other one had at the beginning, or something later.
 //
 //	question                         answer
 //	hello | history                  history | sum u64
@@ -29,15 +29,17 @@ type Repair struct {
 	wanted   []listed
 	offered  []uint64 // places
 
-	// WantsMore makes the next questions ask for four times as many bytes. Release 0.5 refuses them.
+	// WantsMore makes the next questions ask for four times as many bytes. Release 0.5 refuses
+	// them.
 	WantsMore bool
 
 	// Refused says that one side had no room for some entries, so that the copies still differ.
 	Refused bool
-	// Sent has the merged values that the other member lacked. Without their function it may have dropped them.
+	// Sent has the merged values that the other member lacked. Without their function it may have
+	// dropped them.
 	Sent []*Entry
-	// Disputed is a merged value of ours that differs from theirs for the same write, if we lack its function.
-	// A member of an older release may keep its own, whatever the revisions are.
+	// Disputed is a merged value of ours that differs from theirs for the same write, if we lack
+	// its function. A member of an older release may keep its own, whatever the revisions are.
 	Disputed *Entry
 }
 
@@ -56,7 +58,8 @@ const (
 const (
 	// BatchSize is the size at which no further record is added to a question or an answer.
 	BatchSize = 256 << 10
-	// largeBatchSize takes its place in the answer to askLarge. With one more value of MaxMerged, that fits into a call.
+	// largeBatchSize takes its place in the answer to askLarge. With one more value of MaxMerged,
+	// that fits into a call.
 	largeBatchSize = 1000 << 10
 	// A question has at most so many branches or places.
 	maxBranches, maxPlaces = 256, 2048
@@ -69,13 +72,15 @@ func (s *Store) NewRepair() *Repair { return &Repair{store: s} }
 // Put returns the start of a question that hands over entries. [Store.AppendRecord] appends them.
 func Put() []byte { return []byte{askPut} }
 
-// AskFunctions returns the question whose answer has the items of [Store.Functions]. Release 0.3 refuses it.
+// AskFunctions returns the question whose answer has the items of [Store.Functions]. Release 0.3
+// refuses it.
 func AskFunctions() []byte { return []byte{askFunctions} }
 
 // IsTaken reports whether the answer to [Put] says that no entry was refused.
 func IsTaken(answer []byte) bool { return len(answer) == 1 && answer[0] == 0 }
 
-// AnswerSize returns about how many bytes the answer to a question may have, or zero if it fits into a datagram.
+// AnswerSize returns about how many bytes the answer to a question may have, or zero if it fits
+// into a datagram.
 func AnswerSize(question []byte) int {
 	switch {
 	case question[0] == askLarge:
@@ -240,7 +245,8 @@ func (r *Repair) handleRecords(now time.Time, answer []byte) error {
 	return nil
 }
 
-// disputed returns a value that we have kept against one of some records for the same write, or nil.
+// disputed returns a value that we have kept against one of some records for the same write, or
+// nil.
 func (s *Store) disputed(records []byte) *Entry {
 	for record := range Items(records) {
 		theirs, err := readRecord(record)

@@ -2,8 +2,8 @@ package replica
 
 import "slices"
 
-// A tree sorts entries by their places, and has the sum of the versions below each node. A key keeps its
-// place when it is written, so a walk meets every key however much is written meanwhile.
+// A tree sorts entries by their places, and has the sum of the versions below each node. A key
+// keeps its place when it is written, so a walk meets every key however much is written meanwhile.
 type tree struct {
 	sum      uint64
 	count    int

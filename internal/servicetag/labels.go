@@ -6,17 +6,20 @@ import (
 	"strings"
 )
 
-// This file has the labels of instances, and the selectors NAME and LABEL.NAME with which callers choose among them.
+// This file has the labels of instances, and the selectors NAME and LABEL.NAME with which callers
+// choose among them.
 
 const (
-	// labelsPrefix, the name of a service, a dot and the address of an instance are the key of the tag with its labels. It
-	// sorts before the tags of instances. Release 0.5 takes it for an ordinary tag.
+	// labelsPrefix, the name of a service, a dot and the address of an instance are the key of the
+	// tag with its labels. It sorts before the tags of instances. Release 0.5 takes it for an
+	// ordinary tag.
 	labelsPrefix = "selkie.has-labels."
 	// MaxLabels is how many labels an instance may have.
 	MaxLabels = 8
 )
 
-// CheckLabels returns an error unless an instance of a service may have some labels, which are separated by commas.
+// CheckLabels returns an error unless an instance of a service may have some labels, which are
+// separated by commas.
 func CheckLabels(service, labels string) error {
 	switch {
 	case labels == "":
@@ -42,7 +45,8 @@ func ParseLabels(key, value string) string {
 	return value
 }
 
-// LabelsKey returns the key of the tag with the labels of an instance, given the value of the instance's own tag.
+// LabelsKey returns the key of the tag with the labels of an instance, given the value of the
+// instance's own tag.
 func LabelsKey(service, value string) string {
 	addr, _, _ := strings.Cut(value, " ")
 	return labelsPrefix + service + "." + addr
@@ -74,8 +78,8 @@ func CheckSelector(selector string) error {
 	return err
 }
 
-// Selectors appends those under which an instance is found to a list. The zone of its member counts as a label if it is a
-// valid one.
+// Selectors appends those under which an instance is found to a list. The zone of its member counts
+// as a label if it is a valid one.
 func Selectors(list []string, service, labels, zone string) []string {
 	list = append(list, service)
 	for label := range strings.SplitSeq(labels, ",") {

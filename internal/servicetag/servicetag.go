@@ -1,5 +1,5 @@
-// Package servicetag has the tags in which members announce services and drains, and the rules for their parts.
-// Members of every version pass these on as ordinary tags.
+// Package servicetag has the tags in which members announce services and drains, and the rules for
+// their parts. Members of every version pass these on as ordinary tags.
 package servicetag
 
 import (
@@ -17,15 +17,17 @@ import (
 const (
 	// Prefix and the name of a service are the key of its tag.
 	Prefix = "selkie.service."
-	// instancePrefix, the name of a service, a dot and a number are the key of each further instance. Release 0.3
-	// takes these for ordinary tags.
+	// instancePrefix, the name of a service, a dot and a number are the key of each further
+	// instance. Release 0.3 takes these for ordinary tags.
 	instancePrefix = "selkie.instance."
-	// plainMark precedes the number of an instance that has no token, although its service has one on the same member.
+	// plainMark precedes the number of an instance that has no token, although its service has one
+	// on the same member.
 	plainMark = ".plain"
-	// TokenPrefix and the name of a service are the key of the tag with its fencing token. It sorts before the other two
-	// prefixes. Release 0.4 takes it for an ordinary tag.
+	// TokenPrefix and the name of a service are the key of the tag with its fencing token. It sorts
+	// before the other two prefixes. Release 0.4 takes it for an ordinary tag.
 	TokenPrefix = "selkie.fence."
-	// Restarting is the key of a tag with which an agent leaves if it will be back soon. Its value is the time, as in RFC 3339.
+	// Restarting is the key of a tag with which an agent leaves if it will be back soon. Its value
+	// is the time, as in RFC 3339.
 	Restarting = "selkie.restarting"
 	// Drained is the key of the tag that has the reason of a drain.
 	Drained = "selkie.drained"
@@ -39,11 +41,13 @@ const (
 	MaxName = 62
 	// MaxReason is the most bytes of a failure, or of the reason of a drain.
 	MaxReason = 200
-	// RestartTime is how long the services of an agent are kept after it has left with the tag [Restarting].
+	// RestartTime is how long the services of an agent are kept after it has left with the tag
+	// [Restarting].
 	RestartTime = 30 * time.Second
 )
 
-// MayOffer reports whether some encoded tags seem to have an instance of a service. It never misses one.
+// MayOffer reports whether some encoded tags seem to have an instance of a service. It never misses
+// one.
 func MayOffer(encoded string) bool {
 	return strings.Contains(encoded, Prefix) || strings.Contains(encoded, instancePrefix)
 }
@@ -68,7 +72,8 @@ func NameOf(key string) (name string, isService bool) {
 	return strings.CutPrefix(key, Prefix)
 }
 
-// ParseToken returns the service and the fencing token of a tag. The token is zero if the tag is none, or is malformed.
+// ParseToken returns the service and the fencing token of a tag. The token is zero if the tag is
+// none, or is malformed.
 func ParseToken(key, value string) (name string, token uint64) {
 	name, isToken := strings.CutPrefix(key, TokenPrefix)
 	if !isToken {
@@ -81,7 +86,8 @@ func ParseToken(key, value string) (name string, token uint64) {
 	return name, token
 }
 
-// IsPlain reports whether the key of an instance says that the token of its service does not apply to it.
+// IsPlain reports whether the key of an instance says that the token of its service does not apply
+// to it.
 func IsPlain(key string) bool {
 	rest, isInstance := strings.CutPrefix(key, instancePrefix)
 	return isInstance && strings.Contains(rest, plainMark)
@@ -96,8 +102,9 @@ type Offer struct {
 	Labels  string
 }
 
-// Tags returns the tags for some offers, whatever their order. Release 0.3 sees only one instance of each service, so
-// that is one without a failure if possible. A service has one token, so instances with a lower one are left out.
+// Tags returns the tags for some offers, whatever their order. Release 0.3 sees only one instance
+// of each service, so that is one without a failure if possible. A service has one token, so
+// instances with a lower one are left out.
 func Tags(offers []Offer) map[string]string {
 	sorted := slices.SortedFunc(slices.Values(offers), func(a, b Offer) int {
 		return cmp.Or(strings.Compare(a.Failure, b.Failure), a.Addr.Compare(b.Addr))
@@ -133,7 +140,8 @@ func Tags(offers []Offer) map[string]string {
 // NotChecked is the failure of an agent's service before the first result of its check.
 const NotChecked = "not checked yet"
 
-// DrainFailure returns the failure with which a drained service is announced, so that every release avoids it.
+// DrainFailure returns the failure with which a drained service is announced, so that every release
+// avoids it.
 func DrainFailure(reason string) string {
 	if reason == "" {
 		return "drained"
@@ -233,8 +241,9 @@ func Cut(reason string) string {
 	return reason[:end]
 }
 
-// RestartedAt returns when an agent left with a value of the tag [Restarting], given since when it is listed as gone. It
-// relies on the agent's clock only if the departure was not seen. A malformed value stands for the zero time.
+// RestartedAt returns when an agent left with a value of the tag [Restarting], given since when it
+// is listed as gone. It relies on the agent's clock only if the departure was not seen. A malformed
+// value stands for the zero time.
 func RestartedAt(value string, since time.Time, wasSeen bool) time.Time {
 	if wasSeen {
 		return since

@@ -14,8 +14,8 @@ func NewKey(b [16]byte) Key {
 	return Key{binary.LittleEndian.Uint64(b[:8]), binary.LittleEndian.Uint64(b[8:])}
 }
 
-// Sum returns the SipHash-2-4 of the parts, one after another. Each part but the last must be a multiple of
-// 8 bytes long.
+// Sum returns the SipHash-2-4 of the parts, one after another. Each part but the last must be a
+// multiple of 8 bytes long.
 func (k Key) Sum(parts ...[]byte) uint64 {
 	s, length := newSip(k), 0
 	var rest []byte

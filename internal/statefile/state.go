@@ -23,7 +23,8 @@ type State struct {
 	// DroppedKeys has the IDs of retired keys whose grace periods have ended, with those ends.
 	DroppedKeys map[string]time.Time `json:"dropped_keys,omitempty"`
 
-	// Left says whether the node had left its cluster. It is nil in the files of 0.3.0 and earlier releases.
+	// Left says whether the node had left its cluster. It is nil in the files of 0.3.0 and earlier
+	// releases.
 	Left *bool `json:"left,omitempty"`
 }
 
@@ -70,7 +71,8 @@ func idOf(of swim.ID) id { return id{of.Addr().AddrPort(), of.Generation()} }
 
 func (i id) parse() (swim.ID, error) { return swim.NewID(i.Addr, i.Generation) }
 
-// New returns the state of a node. Of the node's own record it keeps only whether the node has left.
+// New returns the state of a node. Of the node's own record it keeps only whether the node has
+// left.
 func New(self swim.ID, cluster string, keys []string, records iter.Seq[swim.Update[swim.ID]]) *State {
 	s := &State{Addr: self.Addr().AddrPort(), Generation: self.Generation(), Cluster: cluster, Keys: keys, Left: new(false)}
 	for u := range records {
@@ -87,19 +89,21 @@ func New(self swim.ID, cluster string, keys []string, records iter.Seq[swim.Upda
 	return s
 }
 
-// HasLeft reports whether the node left its cluster before it stopped. If the file does not say, it is assumed to
-// have, because most stops are clean.
+// HasLeft reports whether the node left its cluster before it stopped. If the file does not say, it
+// is assumed to have, because most stops are clean.
 func (s *State) HasLeft() bool { return s.Left == nil || *s.Left }
 
-// Departure returns the record that says that the saved node has left. It is ok only if that is so, and the node now
-// starts at another address. At the same address its new identity replaces the old one.
+// Departure returns the record that says that the saved node has left. It is ok only if that is so,
+// and the node now starts at another address. At the same address its new identity replaces the old
+// one.
 func (s *State) Departure(at swim.Addr) (_ swim.Update[swim.ID], ok bool) {
 	before, err := swim.NewID(s.Addr, s.Generation)
 	return swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: before, State: swim.Left}}, err == nil && before.Addr() != at && s.HasLeft()
 }
 
-// Records returns the records for a node that starts at an address, without invalid identities. If the
-// saved node was there too, its identity comes first, so that members that look for it find the new one.
+// Records returns the records for a node that starts at an address, without invalid identities. If
+// the saved node was there too, its identity comes first, so that members that look for it find the
+// new one.
 func (s *State) Records(at swim.Addr) (records []swim.Update[swim.ID]) {
 	if before, err := swim.NewID(s.Addr, s.Generation); err == nil && before.Addr() == at {
 		records = append(records, swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: before}})

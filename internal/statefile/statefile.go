@@ -1,5 +1,5 @@
-// Package statefile has the file in which a node keeps its identity and its members: the format, the lock of
-// its directory, and what becomes of a file that is of no use.
+// Package statefile has the file in which a node keeps its identity and its members: the format,
+// the lock of its directory, and what becomes of a file that is of no use.
 package statefile
 
 import (
@@ -19,8 +19,8 @@ import (
 // Name is the name of the file in the data directory.
 const Name = "state"
 
-// Lock creates and locks a data directory. The result is nil where there are no locks. If another node has
-// the directory, the error is [durable.ErrLocked].
+// Lock creates and locks a data directory. The result is nil where there are no locks. If another
+// node has the directory, the error is [durable.ErrLocked].
 func Lock(dir string, log *slog.Logger) (io.Closer, error) {
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -33,9 +33,10 @@ func Lock(dir string, log *slog.Logger) (io.Closer, error) {
 	return lock, err
 }
 
-// Load returns the state in a directory for a node of a cluster that has some keys, or nil. A useless state
-// is set aside with a warning, so that the node starts without it and nothing is lost. One of a later format
-// is an error, and stays as it is. maps is the field Maps of a state of this cluster, whatever the keys are.
+// Load returns the state in a directory for a node of a cluster that has some keys, or nil. A
+// useless state is set aside with a warning, so that the node starts without it and nothing is
+// lost. One of a later format is an error, and stays as it is. maps is the field Maps of a state of
+// this cluster, whatever the keys are.
 func Load(dir, cluster string, keys []string, log *slog.Logger) (_ *State, maps []byte, err error) {
 	path, saved := filepath.Join(dir, Name), &State{}
 	content, err := durable.Load(path)

@@ -35,8 +35,9 @@ const (
 	handshake byte = 0x16 // of TLS
 )
 
-// A Knock opens a connection without TLS. It has the form of the header of a TLS record that is too long. So an HTTPS
-// server answers with an [Alert], and keeps the knock in its error: both sides can name the mismatch.
+// A Knock opens a connection without TLS. It has the form of the header of a TLS record that is too
+// long. So an HTTPS server answers with an [Alert], and keeps the knock in its error: both sides
+// can name the mismatch.
 type Knock string
 
 // The knocks.
@@ -64,8 +65,8 @@ func OfCaller(first []byte) Kind {
 	return Unknown
 }
 
-// Notice returns what TCP or TLS says to a caller of another kind, or to a silent one. It has the form of a greeting,
-// so a member on UDP of any version replies.
+// Notice returns what TCP or TLS says to a caller of another kind, or to a silent one. It has the
+// form of a greeting, so a member on UDP of any version replies.
 func (k Kind) Notice() []byte {
 	name := "tcp"
 	if k == TLS {

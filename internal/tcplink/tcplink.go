@@ -1,5 +1,5 @@
-// Package tcplink has what a node and package tcp know of each other, and how members of different transports
-// recognise each other. The node cannot import package tcp, which brings net/http.
+// Package tcplink has what a node and package tcp know of each other, and how members of different
+// transports recognise each other. The node cannot import package tcp, which brings net/http.
 package tcplink
 
 import (
@@ -13,7 +13,8 @@ import (
 type Transport interface {
 	Attach(Node)
 	Status() Status
-	// HadHandshake reports whether a connection for datagrams is in its handshake, or has opened within a time.
+	// HadHandshake reports whether a connection for datagrams is in its handshake, or has opened
+	// within a time.
 	HadHandshake(with netip.AddrPort, within time.Duration) bool
 	// AreHandshakesSlow reports whether a handshake has lately taken a second or more to succeed.
 	AreHandshakesSlow() bool
@@ -21,7 +22,8 @@ type Transport interface {
 	Peers() []Peer
 	// Trust returns the CAs and revocation lists in force. It does not wait.
 	Trust() Trust
-	// Examine judges a certificate in DER, which is followed by its chain. It may wait briefly for the disk.
+	// Examine judges a certificate in DER, which is followed by its chain. It may wait briefly for
+	// the disk.
 	Examine(chain []byte) Verdict
 }
 
@@ -32,11 +34,12 @@ type Peer struct {
 	Expiry                  time.Time // of the certificate, or of one above it
 }
 
-// PeersOf returns the peers of a *selkie.Node, without adding to its public API. Package selkie sets it.
+// PeersOf returns the peers of a *selkie.Node, without adding to its public API. Package selkie
+// sets it.
 var PeersOf func(node any) []Peer
 
-// A Handle is embedded in a transport of a program. It leads to the [Transport], and adds no method that others
-// can call.
+// A Handle is embedded in a transport of a program. It leads to the [Transport], and adds no method
+// that others can call.
 type Handle struct{ to Transport }
 
 // NewHandle returns the handle of a transport.
@@ -58,7 +61,8 @@ type Node struct {
 	IsMember func(netip.AddrPort) bool // does not wait
 	// Broken is told of a connection that has ended without notice. It may wait.
 	Broken func(netip.AddrPort)
-	// Stranger is told of a node on another transport. The port is 0 if that has called us. It may wait.
+	// Stranger is told of a node on another transport. The port is 0 if that has called us. It may
+	// wait.
 	Stranger func(netip.AddrPort, Kind)
 }
 
@@ -77,12 +81,13 @@ type Status struct {
 	Refused uint64 // callers
 }
 
-// A Refusal is the reason why we and a running node cannot talk. Its subject is that node: "uses TLS".
+// A Refusal is the reason why we and a running node cannot talk. Its subject is that node: "uses
+// TLS".
 type Refusal concern.Concern
 
 func (r Refusal) Error() string { return "the other side " + r.Text }
 
-// ErrStalled is the refusal of a node that does not complete a handshake. The first message of TLS has more than
-// 1,400 bytes, so it is the first to be lost on a path with a wrong MTU.
+// ErrStalled is the refusal of a node that does not complete a handshake. The first message of TLS
+// has more than 1,400 bytes, so it is the first to be lost on a path with a wrong MTU.
 var ErrStalled = Refusal(concern.FailedHandshake.With("accepts TCP and then the handshake stalls: the path may drop large packets (check its MTU), " +
 	"a proxy may be in the way, or the process is paused or overloaded"))

@@ -16,8 +16,8 @@ type CA struct {
 	Fingerprint string `json:"fingerprint"` // the first eight bytes of its SHA-256 hash, in hexadecimal
 }
 
-// A RevocationList sums up the CRLs of one issuer. It converts to the type of that name in package selkie, which
-// describes the fields.
+// A RevocationList sums up the CRLs of one issuer. It converts to the type of that name in package
+// selkie, which describes the fields.
 type RevocationList struct {
 	Issuer     string    `json:"issuer"`
 	Issued     time.Time `json:"issued"`
@@ -27,8 +27,8 @@ type RevocationList struct {
 	IsKept     bool      `json:"kept,omitempty"`
 }
 
-// A Verdict says what a member would do with a certificate. If it cannot tell, the certificate is neither admitted
-// nor refused.
+// A Verdict says what a member would do with a certificate. If it cannot tell, the certificate is
+// neither admitted nor refused.
 type Verdict struct {
 	IsAdmitted bool   `json:"admitted,omitempty"`
 	IsRefused  bool   `json:"refused,omitempty"`

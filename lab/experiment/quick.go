@@ -7,7 +7,8 @@ import (
 )
 
 // Quick returns the experiment at a size that can run for every change: without its largest
-// clusters, and without variants that are only shown. Seeds and limits stay the same. It has no figures.
+// clusters, and without variants that are only shown. Seeds and limits stay the same. It has no
+// figures.
 func (e *Experiment) Quick() Experiment {
 	quick, conclude := *e, e.conclude
 	if trials, ok := quickTrials[e.ID]; ok {

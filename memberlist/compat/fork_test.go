@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// exchange makes a member send a datagram and a stream, and checks that another one reads them as Snappy.
+// exchange makes a member send a datagram and a stream, and checks that another one reads them as
+// Snappy.
 func exchange(t *testing.T, from, to *process) {
 	t.Helper()
 	fmt.Fprintln(from.in, from.name)

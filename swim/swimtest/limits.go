@@ -82,8 +82,9 @@ func (l laws[ID]) isBareHeader(p, got *swim.Packet[ID]) bool {
 	return l.limits.Terse && p.Header.Message.HasUpdates() && difference(l.expected(bare, got), got) == ""
 }
 
-// hasOtherForms reports whether a terse format may write p, which it read from data, as other bytes.
-// A bare header gets its count of updates, and the update of a sender that has left may stand anywhere.
+// hasOtherForms reports whether a terse format may write p, which it read from data, as other
+// bytes. A bare header gets its count of updates, and the update of a sender that has left may
+// stand anywhere.
 func (l laws[ID]) hasOtherForms(p *swim.Packet[ID], data, written []byte) bool {
 	return l.limits.Terse && p.Header.SrcState == swim.Left || l.isBareHeader(p, p) && bytes.HasPrefix(written, data)
 }

@@ -35,7 +35,8 @@ type broadcastModel struct {
 	settled int          // so many are accounted for
 	next    map[pair]int // the lowest number that may still arrive
 	counted map[*process]selkie.Stats
-	// hasRemoved says that a living member was removed. Like one that has left, it misses broadcasts without counting them.
+	// hasRemoved says that a living member was removed. Like one that has left, it misses
+	// broadcasts without counting them.
 	hasRemoved bool
 }
 
@@ -79,7 +80,8 @@ func (m *broadcastModel) receive(p *process, topic string, got []byte) *violatio
 	return nil
 }
 
-// check allows a loss only at a member that was slow or cut off, and only if it is counted and reported.
+// check allows a loss only at a member that was slow or cut off, and only if it is counted and
+// reported.
 func (m *broadcastModel) check(running []*process, wasCut bool) *violation {
 	for _, p := range running {
 		lost, uncounted := int(p.Stats().BroadcastsLost-m.counted[p].BroadcastsLost), 0
@@ -147,7 +149,8 @@ func (c *cluster) someBroadcasts() {
 	}
 }
 
-// mixedLoad checks that maps and broadcasts do not starve each other, also beside a member that does not read.
+// mixedLoad checks that maps and broadcasts do not starve each other, also beside a member that
+// does not read.
 func (c *cluster) mixedLoad() {
 	if c.rand.IntN(2) == 0 {
 		c.settle()

@@ -145,7 +145,8 @@ func (c *cluster) anyProcess() *process { return pick(c.rand, c.running()...) }
 // spareHost returns a host that may lose its data.
 func (c *cluster) spareHost() *host { return pick(c.rand, c.hosts[1:]...) }
 
-// wait lets time pass, collects the problems of the members, checks their endpoints, and ends a run that has failed.
+// wait lets time pass, collects the problems of the members, checks their endpoints, and ends a run
+// that has failed.
 func (c *cluster) wait(d time.Duration) {
 	for ; d > 0; d -= c.period {
 		sleep(min(d, c.period))
@@ -227,7 +228,8 @@ func (c *cluster) checkMembers() *violation {
 	return cmp.Or(c.checkServices(), c.checkOwners())
 }
 
-// checkMaps checks that all copies are equal and allowed, and that watchers and Stats agree with them.
+// checkMaps checks that all copies are equal and allowed, and that watchers and Stats agree with
+// them.
 func (c *cluster) checkMaps() *violation {
 	first := c.running()[0]
 	want := contentOf(first)

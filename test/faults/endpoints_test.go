@@ -12,7 +12,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// resolve returns the endpoints that a process sends calls to. It is not ok while the process cannot know them.
+// resolve returns the endpoints that a process sends calls to. It is not ok while the process
+// cannot know them.
 func (c *cluster) resolve(p *process, name string) (endpoints []selkie.Endpoint, ok bool) {
 	ended, cancel := context.WithCancel(c.t.Context())
 	cancel()
@@ -27,8 +28,9 @@ func addrsOf(endpoints []selkie.Endpoint) (addrs []netip.AddrPort) {
 	return addrs
 }
 
-// checkAvoidance checks what holds under every fault: a process calls only what is offered, and never avoids all of it.
-// Without a fault it avoids nothing, and with a witness it has no stale endpoint.
+// checkAvoidance checks what holds under every fault: a process calls only what is offered, and
+// never avoids all of it. Without a fault it avoids nothing, and with a witness it has no stale
+// endpoint.
 func (c *cluster) checkAvoidance(p *process) *violation {
 	for _, name := range serviceNames {
 		endpoints, ok := c.resolve(p, name)
@@ -49,8 +51,9 @@ func (c *cluster) checkAvoidance(p *process) *violation {
 	return nil
 }
 
-// checkResolved checks that a process of a settled cluster sends calls to exactly the usable offers. Members that are
-// dead for good may stay as stale endpoints of a service that nobody else offers.
+// checkResolved checks that a process of a settled cluster sends calls to exactly the usable
+// offers. Members that are dead for good may stay as stale endpoints of a service that nobody else
+// offers.
 func (c *cluster) checkResolved(p *process, name string, usable []netip.AddrPort) *violation {
 	endpoints, ok := c.resolve(p, name)
 	if len(usable) == 0 {
@@ -62,7 +65,8 @@ func (c *cluster) checkResolved(p *process, name string, usable []netip.AddrPort
 	return nil
 }
 
-// serveWeb gives a process one healthy instance of web, and reports whether its tags had room for that.
+// serveWeb gives a process one healthy instance of web, and reports whether its tags had room for
+// that.
 func (c *cluster) serveWeb(p *process) bool {
 	web := selkie.Service{Name: "web", Addr: netip.AddrPortFrom(p.host.addr.Addr(), 8080)}
 	err := p.Offer(web)
@@ -77,7 +81,8 @@ func (c *cluster) serveWeb(p *process) bool {
 	return !p.offering.isDrained
 }
 
-// silentServer checks that a caller leaves a server that it cannot reach, and that it keeps one which answers.
+// silentServer checks that a caller leaves a server that it cannot reach, and that it keeps one
+// which answers.
 func (c *cluster) silentServer() {
 	if len(c.hosts) < 3 {
 		return
@@ -104,7 +109,8 @@ func (c *cluster) silentServer() {
 	// TODO: Among three members, the caller sometimes keeps the silent server for longer than this
 	// after several earlier cuts. The cause is not known. About one run in three shows it with
 	// -seed 22 -size small -with 'silent server' -without . and without the command repeat.
-	// A single link is noticed when one end probes the other, which takes at most two rounds of every second probe.
+	// A single link is noticed when one end probes the other, which takes at most two rounds of
+	// every second probe.
 	c.eventually(4*len(c.hosts)+10, func() *violation {
 		endpoints, _ := c.resolve(caller, "web")
 		calls := func(p *process) bool {

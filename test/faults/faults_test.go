@@ -20,7 +20,8 @@ func (c *cluster) heal() {
 	}
 }
 
-// disturb notes a fault of the network. Members stay reachable under a mild one, if it is the only one.
+// disturb notes a fault of the network. Members stay reachable under a mild one, if it is the only
+// one.
 func (c *cluster) disturb(isMild bool, format string, args ...any) {
 	wasCalm := c.isCalm.Swap(false)
 	c.wasCut = c.wasCut || !isMild || !wasCalm
@@ -198,8 +199,8 @@ func (c *cluster) checkWhenReady(p *process) {
 	c.require(contentOf(c.hosts[0].process).compare(contentOf(p), "the copies of the cluster and of the ready "+p.name))
 }
 
-// twoJoiners checks that members without maps do not make each other ready while the others are out of reach
-// for a moment.
+// twoJoiners checks that members without maps do not make each other ready while the others are out
+// of reach for a moment.
 func (c *cluster) twoJoiners() {
 	if len(c.hosts) < 3 {
 		return
@@ -255,7 +256,8 @@ func (c *cluster) awayForDays() {
 	}
 }
 
-// removeMembers lets members on both sides of a partition remove those that they list as down, dead or not.
+// removeMembers lets members on both sides of a partition remove those that they list as down, dead
+// or not.
 func (c *cluster) removeMembers() {
 	c.partition()
 	c.wait(30 * c.period)

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A history has the calls and faults of a run, and its first violation. It is safe for concurrent use.
+// A history has the calls and faults of a run, and its first violation. It is safe for concurrent
+// use.
 type history struct {
 	began time.Time
 

@@ -31,8 +31,8 @@ type tenure struct {
 	resign func()
 }
 
-// A leaseModel sees every holder. The tests of the module leader have the faults of voters' disks and clocks; these
-// leases instead share their nodes with maps, messages and tags.
+// A leaseModel sees every holder. The tests of the module leader have the faults of voters' disks
+// and clocks; these leases instead share their nodes with maps, messages and tags.
 type leaseModel struct {
 	voters    int
 	listed    []string // nil if any member may vote
@@ -43,7 +43,8 @@ type leaseModel struct {
 	latest map[string]*tenure
 }
 
-// drawLeases gives the hosts their directories, and returns the model. It returns nil for a run without leases.
+// drawLeases gives the hosts their directories, and returns the model. It returns nil for a run
+// without leases.
 func (c *cluster) drawLeases(r *rand.Rand) *leaseModel {
 	isWanted, isListed := r.IntN(4) == 0 || *onlyLeases, r.IntN(2) == 0
 	if !isWanted || c.isSlow() { // Raft would tick through all the days of a slow cluster.
@@ -130,7 +131,8 @@ func (c *cluster) contend(p *process, name string) {
 	}
 }
 
-// closeGroup releases the leases of a process. If its node is closed already, it only waits for the group to end.
+// closeGroup releases the leases of a process. If its node is closed already, it only waits for the
+// group to end.
 func (c *cluster) closeGroup(p *process) {
 	if p.group == nil {
 		return
@@ -150,7 +152,8 @@ func (c *cluster) wipeVote(h *host) {
 	h.leaseDir, c.leases.hasWiped = c.t.TempDir(), true
 }
 
-// settleLeases founds the group if that is needed, and waits until it is whole and every lease has a holder.
+// settleLeases founds the group if that is needed, and waits until it is whole and every lease has
+// a holder.
 func (c *cluster) settleLeases() {
 	if c.leases == nil {
 		return
@@ -207,7 +210,8 @@ func (c *cluster) resignLease() {
 	}
 }
 
-// replaceHolder checks that a lease passes on in the documented time, while the members write and broadcast.
+// replaceHolder checks that a lease passes on in the documented time, while the members write and
+// broadcast.
 func (c *cluster) replaceHolder() {
 	if c.leases == nil {
 		return

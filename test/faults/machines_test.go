@@ -51,8 +51,8 @@ func (c *cluster) changeAddress() {
 	})
 }
 
-// returnAmongReplacements lets a member return after another one was replaced, and perhaps forgotten. Nobody may report
-// the dead one as up again.
+// returnAmongReplacements lets a member return after another one was replaced, and perhaps
+// forgotten. Nobody may report the dead one as up again.
 func (c *cluster) returnAmongReplacements() {
 	if len(c.hosts) < 3 {
 		return
@@ -109,8 +109,8 @@ func (c *cluster) checkEvent(p *process, e selkie.Event) {
 	}
 }
 
-// suspend stops the loop of a process for some time, and cuts it off until the next call of heal. The channel is closed
-// at the end.
+// suspend stops the loop of a process for some time, and cuts it off until the next call of heal.
+// The channel is closed at the end.
 func (c *cluster) suspend(p *process, d time.Duration) <-chan struct{} {
 	c.disturb(false, "%v is suspended for %v", p, d)
 	for _, other := range c.hosts {

@@ -71,7 +71,8 @@ func (m *mapModel) handOver(p *process) {
 	}
 }
 
-// stop notes that p has ended. It may have been the one member to which others had handed their writes.
+// stop notes that p has ended. It may have been the one member to which others had handed their
+// writes.
 func (m *mapModel) stop(p *process, hasPassedOn bool) {
 	for _, w := range m.writes {
 		w.isHandedOver = w.isHandedOver && (w.by == p || hasPassedOn)
@@ -115,8 +116,8 @@ func checkLatest(writes []*write, present []int) (lost *write) {
 	return lost
 }
 
-// checkMerged is checkLatest for a set. An element may be missing only if a Delete can have won against it,
-// and the set must be missing if a Delete beats all elements.
+// checkMerged is checkLatest for a set. An element may be missing only if a Delete can have won
+// against it, and the set must be missing if a Delete beats all elements.
 func checkMerged(writes []*write, present []int) (lost *write) {
 	return find(writes, func(w *write) bool {
 		hasEffect := slices.Contains(present, w.number) || w.isDelete() && len(present) == 0

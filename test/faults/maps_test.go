@@ -172,8 +172,8 @@ func (c *cluster) fillMaps() {
 	c.settle()
 }
 
-// orderedWrites checks that no member has a write before an earlier one of the same member, with mixed sizes and loss.
-// Among relays, that is promised only without loss.
+// orderedWrites checks that no member has a write before an earlier one of the same member, with
+// mixed sizes and loss. Among relays, that is promised only without loss.
 func (c *cluster) orderedWrites() {
 	if !c.hasStreams() {
 		return
@@ -202,8 +202,9 @@ func (c *cluster) orderedWrites() {
 	c.eventually(60, c.checkMaps)
 }
 
-// checkOrder fails the run if a reader has a key of a numbered series without the one before it. Loss can hold
-// a reader up for so long that it repairs its copy, for which no order is promised (rule W11).
+// checkOrder fails the run if a reader has a key of a numbered series without the one before it.
+// Loss can hold a reader up for so long that it repairs its copy, for which no order is promised
+// (rule W11).
 func (c *cluster) checkOrder(ctx context.Context, reader *process, series string, isLossy bool) {
 	m := reader.Map(plainMap)
 	lastWrite := time.Now()
@@ -231,8 +232,9 @@ func (c *cluster) outrunRate() {
 func (c *cluster) changeTags() {
 	p, size := c.anyProcess(), pick(c.rand, 5, 200, selkie.MaxMetadata-100, selkie.MaxMetadata+1)
 	if !c.hasStreams() && size <= selkie.MaxMetadata {
-		// Only a name and tags that fit into a datagram reach a member without streams. Such a member refuses more of its
-		// own, but another one has to leave room for its services, and so must all for the tag of their leases.
+		// Only a name and tags that fit into a datagram reach a member without streams. Such a
+		// member refuses more of its own, but another one has to leave room for its services, and
+		// so must all for the tag of their leases.
 		switch {
 		case c.leases != nil:
 			size = min(size, 400)

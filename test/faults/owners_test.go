@@ -28,7 +28,8 @@ type shardKeeper struct {
 	loaded map[string]bool
 }
 
-// followOwners starts the keepers of a process: one for all members, under the empty name, and one for each service.
+// followOwners starts the keepers of a process: one for all members, under the empty name, and one
+// for each service.
 func (c *cluster) followOwners(ctx context.Context, p *process) {
 	p.keepers = map[string]*shardKeeper{}
 	for _, service := range ownerGroups {
@@ -46,8 +47,8 @@ func (c *cluster) followOwners(ctx context.Context, p *process) {
 	}
 }
 
-// apply moves the shards. It checks that a shard moves only if its old or its new owner has changed, or if it comes back
-// to a process that was accused.
+// apply moves the shards. It checks that a shard moves only if its old or its new owner has
+// changed, or if it comes back to a process that was accused.
 func (k *shardKeeper) apply(p *process, now selkie.Ownership) *violation {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -74,7 +75,8 @@ func (k *shardKeeper) apply(p *process, now selkie.Ownership) *violation {
 	return nil
 }
 
-// hasOwner reports whether a member may own keys in a snapshot, with the name and the weight that it has in m.
+// hasOwner reports whether a member may own keys in a snapshot, with the name and the weight that
+// it has in m.
 func hasOwner(o selkie.Ownership, m selkie.Member) bool {
 	return slices.ContainsFunc(o.Owners("", everyOwner), func(other selkie.Member) bool {
 		return other.ID == m.ID && other.Name() == m.Name() && weightOf(other) == weightOf(m)
@@ -106,7 +108,8 @@ func (c *cluster) changeWeights() {
 	}
 }
 
-// mayOwn reports whether a process has announced that it takes keys of a service, or of the cluster for the empty name.
+// mayOwn reports whether a process has announced that it takes keys of a service, or of the cluster
+// for the empty name.
 func (p *process) mayOwn(service string) bool {
 	return !p.isWeightless && !p.offering.isDrained && (service == "" || len(p.offering.services[service]) > 0)
 }
@@ -118,7 +121,8 @@ func (p *process) ownersOf(service, shard string, count int) []selkie.Member {
 	return p.OwnersOf(service, shard, count)
 }
 
-// checkOwners checks that all processes and their keepers have the same owners, which follow from the announcements.
+// checkOwners checks that all processes and their keepers have the same owners, which follow from
+// the announcements.
 func (c *cluster) checkOwners() *violation {
 	running := c.running()
 	for _, service := range ownerGroups {
@@ -140,8 +144,8 @@ func (c *cluster) checkOwners() *violation {
 	return nil
 }
 
-// checkCandidates checks who owns keys at all, that all processes have them in one order, and that no zone has two
-// owners of a key before each has one.
+// checkCandidates checks who owns keys at all, that all processes have them in one order, and that
+// no zone has two owners of a key before each has one.
 func checkCandidates(running []*process, service string) *violation {
 	var want []selkie.ID
 	zones := map[string]bool{}

@@ -7,8 +7,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// powerCut switches all machines off. They boot in any order and at any pace, and some stay off until the cluster settles
-// again. In a cluster with disks, one seed may have lost its data.
+// powerCut switches all machines off. They boot in any order and at any pace, and some stay off
+// until the cluster settles again. In a cluster with disks, one seed may have lost its data.
 func (c *cluster) powerCut() {
 	if !c.hasDisks() {
 		return // All maps would be lost.
@@ -71,7 +71,8 @@ func checkListedAsDown(p *process, off []*host) *violation {
 	return nil
 }
 
-// checkUnpowered fails the run if an event says that a machine which has lost its power is up, or has left.
+// checkUnpowered fails the run if an event says that a machine which has lost its power is up, or
+// has left.
 func (c *cluster) checkUnpowered(p *process, e selkie.Event) {
 	if _, isOff := c.unpowered.Load(e.Member.Addr()); isOff && (e.Kind == selkie.EventUp || e.Kind == selkie.EventLeft) {
 		c.fail("", "%v reports %v for %v, which has lost its power", p, e.Kind, e.Member)

@@ -32,7 +32,8 @@ const (
 	since03 = since04 | feature.Relays | feature.Acknowledgements
 )
 
-// drawLacks returns what the release of a member lacks. Two in seven seeds have members of 0.3, and two those of 0.4.
+// drawLacks returns what the release of a member lacks. Two in seven seeds have members of 0.3, and
+// two those of 0.4.
 func drawLacks(seed uint64, r *rand.Rand) feature.Set {
 	switch {
 	case seed%7 < 2 && r.IntN(3) == 0:
@@ -43,14 +44,15 @@ func drawLacks(seed uint64, r *rand.Rand) feature.Set {
 	return 0
 }
 
-// zoneOf returns the zone of a member. Half of the seeds have none, and the others two or three, one of them without a name.
+// zoneOf returns the zone of a member. Half of the seeds have none, and the others two or three,
+// one of them without a name.
 func zoneOf(seed uint64, member int) string {
 	zones := [...]int{1, 1, 2, 3}[seed/5%4]
 	return [...]string{"", "east", "west"}[member%zones]
 }
 
-// deliveryTime returns how long a write or a broadcast may take in a fast cluster. That is a second, unless the rules of
-// relaying allow more.
+// deliveryTime returns how long a write or a broadcast may take in a fast cluster. That is a
+// second, unless the rules of relaying allow more.
 func (c *cluster) deliveryTime() time.Duration {
 	if !c.isRelayed {
 		return time.Second
@@ -94,8 +96,8 @@ func (c *cluster) restart(p *process) {
 	c.start(p.host)
 }
 
-// failingRelay lets a member fail while the writes and broadcasts of others pass through it. The rest must get them all,
-// without waiting for the fault to end.
+// failingRelay lets a member fail while the writes and broadcasts of others pass through it. The
+// rest must get them all, without waiting for the fault to end.
 func (c *cluster) failingRelay() {
 	if len(c.hosts) < 4 {
 		return

@@ -199,7 +199,8 @@ func (c *cluster) tooManyRequests() {
 	c.requireSuccesses(all, capacity*80/100)
 }
 
-// leaveUnderRequests checks that a busy handler can leave, and that the answers which it has accepted arrive.
+// leaveUnderRequests checks that a busy handler can leave, and that the answers which it has
+// accepted arrive.
 func (c *cluster) leaveUnderRequests() {
 	from, to := c.calmPair()
 	if !c.mayStop(to) || !c.hasStreams() {

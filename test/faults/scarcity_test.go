@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
-// drawResources limits one machine or all of them. It returns the limits, and a process that has them.
+// drawResources limits one machine or all of them. It returns the limits, and a process that has
+// them.
 func (c *cluster) drawResources() (simnet.Resources, *process) {
 	r := simnet.Resources{
 		Rate:     pick(c.rand, 0, 256, 256, 512, 2000) * simnet.Kilobit,
@@ -38,7 +39,8 @@ func (c *cluster) liftLimits() {
 	}
 }
 
-// scarceResources lets the following steps, with all their faults, run on narrow links and slow machines.
+// scarceResources lets the following steps, with all their faults, run on narrow links and slow
+// machines.
 func (c *cluster) scarceResources() {
 	c.disturb(false, "resources become scarce")
 	c.drawResources()
@@ -48,7 +50,8 @@ func (c *cluster) scarceResources() {
 type demand struct {
 	bytes    int // of payloads, once for each receiver
 	messages int // that do not share a packet with others
-	// mayBeFetched says that a member may also fetch the payloads from one that got them earlier, and be handed them.
+	// mayBeFetched says that a member may also fetch the payloads from one that got them earlier,
+	// and be handed them.
 	mayBeFetched bool
 }
 
@@ -56,7 +59,8 @@ type demand struct {
 type scarceLoad struct {
 	name string
 	run  func(*cluster, *process) demand
-	// isUnpaced says that it consists of messages or requests, whose first copies leave at once however full the link is.
+	// isUnpaced says that it consists of messages or requests, whose first copies leave at once
+	// however full the link is.
 	isUnpaced bool
 }
 
@@ -84,12 +88,13 @@ const (
 	idleBytes       = 600  // of each member in a second
 	dialsForPair    = 3
 	dialsForProbe   = 4 // if it is late, its sender and the relays test the port
-	// More than unpacedBurst messages at once overflow the queue. That costs floodCopies further copies of each, and
-	// those that are dropped several times also try a connection.
+	// More than unpacedBurst messages at once overflow the queue. That costs floodCopies further
+	// copies of each, and those that are dropped several times also try a connection.
 	unpacedBurst, floodCopies = 8, 2
 )
 
-// scarceWorkload checks that slowness alone causes neither further work, nor suspicions, nor problems.
+// scarceWorkload checks that slowness alone causes neither further work, nor suspicions, nor
+// problems.
 func (c *cluster) scarceWorkload() {
 	c.settle()
 	c.wait(20 * c.period) // for the checks of paths that earlier faults have caused
@@ -158,9 +163,10 @@ const (
 	bytesForFollower  = 3000 // for each renewal, including the heartbeats until the next one
 )
 
-// measureIdleRate returns how many bytes the cluster may send in a second without a workload. Leases are renewed all the
-// time, at a cost that depends on the transport and on who holds them. That cost is measured, so that it cannot hide the
-// traffic of a workload, and has a fixed limit of its own.
+// measureIdleRate returns how many bytes the cluster may send in a second without a workload.
+// Leases are renewed all the time, at a cost that depends on the transport and on who holds them.
+// That cost is measured, so that it cannot hide the traffic of a workload, and has a fixed limit of
+// its own.
 func (c *cluster) measureIdleRate() int {
 	const seconds = 10
 	before := c.network.Sent()
@@ -179,8 +185,8 @@ func (c *cluster) measureIdleRate() int {
 	return rate
 }
 
-// mayDelayProbes reports whether the start of a workload may cause a suspicion, which then has to be refuted. These are
-// the cases that docs/internals/pacing.md lists.
+// mayDelayProbes reports whether the start of a workload may cause a suspicion, which then has to
+// be refuted. These are the cases that docs/internals/pacing.md lists.
 func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 	isAwkward := r.Latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
 	if c.isOverwhelming(r) {
@@ -189,7 +195,8 @@ func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 	return r.Rate == 256*simnet.Kilobit && isAwkward || load.isUnpaced && (r.Rate != 0 || r.Handling > time.Millisecond || !c.transport.hasUDP())
 }
 
-// isOverwhelming reports whether a machine needs a quarter of a probe period to handle one packet of each member.
+// isOverwhelming reports whether a machine needs a quarter of a probe period to handle one packet
+// of each member.
 func (c *cluster) isOverwhelming(r simnet.Resources) bool {
 	return r.Handling*time.Duration(len(c.hosts)) >= c.period/4
 }
@@ -263,13 +270,15 @@ func (c *cluster) broadcastBurst(p *process) demand {
 	return demand{bytes: count * size * (len(c.hosts) - 1)}
 }
 
-// exchange makes requests at once. The process sends the larger half of each, and the others take turns.
+// exchange makes requests at once. The process sends the larger half of each, and the others take
+// turns.
 func (c *cluster) exchange(p *process, count, size, answerSize int) demand {
 	if !c.hasStreams() {
 		size, answerSize = min(size, 1000), min(answerSize, 1000)
 	}
 	others := slices.DeleteFunc(c.running(), func(q *process) bool { return q == p })
-	// Over a connection, probes wait behind all requests. The manual asks a program to limit them on such a link.
+	// Over a connection, probes wait behind all requests. The manual asks a program to limit them
+	// on such a link.
 	const limitedCalls = 32
 	mustLimit := !c.transport.hasUDP() && p.host.resources.Rate == 256*simnet.Kilobit
 	var all []*request

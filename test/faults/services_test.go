@@ -19,8 +19,9 @@ type offering struct {
 	isDrained bool
 }
 
-// changeServices offers, withdraws, drains and resumes in quick succession, and writes tags back meanwhile. It also
-// changes the instances of a service, and drains or resumes that service alone in the way that the agent does.
+// changeServices offers, withdraws, drains and resumes in quick succession, and writes tags back
+// meanwhile. It also changes the instances of a service, and drains or resumes that service alone
+// in the way that the agent does.
 func (c *cluster) changeServices() {
 	for range pick(c.rand, 1, 3, 20) {
 		p, name := c.anyProcess(), pick(c.rand, serviceNames...)

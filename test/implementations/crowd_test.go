@@ -32,15 +32,17 @@ func BenchmarkCrowd(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle reports what one of 200 idle members costs, in one new process for each library: ten seconds
-// after all know each other, and two minutes after that. They join one after another, because a mass join of
-// memberlist can overload a small machine for good. Run it with -benchtime 1x -timeout 30m.
+// BenchmarkIdle reports what one of 200 idle members costs, in one new process for each library:
+// ten seconds after all know each other, and two minutes after that. They join one after another,
+// because a mass join of memberlist can overload a small machine for good. Run it with -benchtime
+// 1x -timeout 30m.
 func BenchmarkIdle(b *testing.B) {
 	b.Run("memberlist", func(b *testing.B) { alone(b, func() { benchIdle(b, startMemberlist) }) })
 	b.Run("selkie", func(b *testing.B) { alone(b, func() { benchIdle(b, startSelkie) }) })
 }
 
-// A starter starts one member with a name and two tags. It joins through the seed unless that is empty.
+// A starter starts one member with a name and two tags. It joins through the seed unless that is
+// empty.
 type starter func(tb testing.TB, name, seed string) member
 
 // crowd starts the members of one cluster, with a pause after each.
@@ -84,8 +86,9 @@ func benchCrowd(b *testing.B, size int, start starter) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// receiveBuffer is the size in KiB of the buffer that a member of either library reads packets into.
-// The nodes of one process share theirs, so it is added to each for a comparison on equal terms.
+// receiveBuffer is the size in KiB of the buffer that a member of either library reads packets
+// into. The nodes of one process share theirs, so it is added to each for a comparison on equal
+// terms.
 const receiveBuffer = 64
 
 func benchIdle(b *testing.B, start starter) {
@@ -130,7 +133,8 @@ func awaitAll(b *testing.B, members []member) {
 	}
 }
 
-// reportNodes reports how many datagrams a node sent for names, and how many suspicions were refuted.
+// reportNodes reports how many datagrams a node sent for names, and how many suspicions were
+// refuted.
 func reportNodes(b *testing.B, members []member) {
 	var datagrams, suspicions uint64
 	for _, m := range members {

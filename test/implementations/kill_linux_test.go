@@ -13,9 +13,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// BenchmarkKill measures the milliseconds from SIGKILL until all other members know, as medians: that the process
-// is gone, and that it is down. memberlist is killed at the same time, among 40 only once.
-// It has the requirements of BenchmarkDetection.
+// BenchmarkKill measures the milliseconds from SIGKILL until all other members know, as medians:
+// that the process is gone, and that it is down. memberlist is killed at the same time, among 40
+// only once. It has the requirements of BenchmarkDetection.
 func BenchmarkKill(b *testing.B) {
 	for _, c := range []struct {
 		size, victims int
@@ -63,8 +63,8 @@ func benchKill(b *testing.B, c *clusters, victims int) {
 
 type moments = map[netip.Addr]time.Time
 
-// awaitLast returns after how many milliseconds the last survivor has reported the last victim. One that reports
-// a death without a proof of its own knows then that the process is gone.
+// awaitLast returns after how many milliseconds the last survivor has reported the last victim. One
+// that reports a death without a proof of its own knows then that the process is gone.
 func (c *clusters) awaitLast(b *testing.B, name string, victims []int, began time.Time, reports func(*life) moments) float64 {
 	b.Helper()
 	var last time.Duration
@@ -85,8 +85,8 @@ func (c *clusters) awaitLast(b *testing.B, name string, victims []int, began tim
 	return last.Seconds() * 1000
 }
 
-// BenchmarkFirstMemberReturns measures the seconds from the start of a first member, which has no seed and has
-// been down for 3 to 20 s, until all know each other again.
+// BenchmarkFirstMemberReturns measures the seconds from the start of a first member, which has no
+// seed and has been down for 3 to 20 s, until all know each other again.
 func BenchmarkFirstMemberReturns(b *testing.B) {
 	for _, size := range []int{2, 6, 40} {
 		b.Run(fmt.Sprint("members=", size), func(b *testing.B) {
@@ -108,7 +108,8 @@ func BenchmarkFirstMemberReturns(b *testing.B) {
 	}
 }
 
-// BenchmarkNoDeath counts the deaths that six members report while one after another suffers something that is none.
+// BenchmarkNoDeath counts the deaths that six members report while one after another suffers
+// something that is none.
 func BenchmarkNoDeath(b *testing.B) {
 	for name, suffer := range map[string]func(*clusters, testing.TB, int){
 		"leave":   (*clusters).leftAndReturned,

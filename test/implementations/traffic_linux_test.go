@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// BenchmarkTraffic measures what one of six idle members sends with and without held streams, as its system counts
-// it: with headers and keep-alives. It has the requirements of BenchmarkDetection. Run it with -benchtime 1x.
+// BenchmarkTraffic measures what one of six idle members sends with and without held streams, as
+// its system counts it: with headers and keep-alives. It has the requirements of
+// BenchmarkDetection. Run it with -benchtime 1x.
 func BenchmarkTraffic(b *testing.B) {
 	const size, measured = 6, 100 * time.Second
 	with := newClustersOf(b, size, options{}, "selkie")

@@ -25,11 +25,12 @@ const overTLS = "tls"
 
 const tlsPort = 7948
 
-// BenchmarkTransports runs a cluster over UDP with a key and one over TLS side by side, as real processes on the
-// loopback interface of a namespace. It reports for a member the processor time until 20 s after the last join, and
-// the median of idle processor time; the heap and stacks that TLS adds for each peer; and the median from SIGKILL until
-// all have the member down. It has the requirements of BenchmarkDetection. Run it with -benchtime 1x -timeout 1h.
-// For one size, pass -bench Transports/members=200.
+// BenchmarkTransports runs a cluster over UDP with a key and one over TLS side by side, as real
+// processes on the loopback interface of a namespace. It reports for a member the processor time
+// until 20 s after the last join, and the median of idle processor time; the heap and stacks that
+// TLS adds for each peer; and the median from SIGKILL until all have the member down. It has the
+// requirements of BenchmarkDetection. Run it with -benchtime 1x -timeout 1h. For one size, pass
+// -bench Transports/members=200.
 func BenchmarkTransports(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")

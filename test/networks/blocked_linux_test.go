@@ -37,7 +37,8 @@ func TestFirewallRaisedOnAFullLinkIsNamedInTime(t *testing.T) {
 	}
 }
 
-// writeUntilTCPProblem lets a member write 60 kB a second until it reports a problem with TCP, or the time is over.
+// writeUntilTCPProblem lets a member write 60 kB a second until it reports a problem with TCP, or
+// the time is over.
 func writeUntilTCPProblem(t *testing.T, writer *netns.Process, most time.Duration) (took time.Duration, problem string) {
 	t.Helper()
 	began := time.Now()

@@ -96,8 +96,9 @@ func requestThroughANarrowLink(t *testing.T, load requestLoad, queue string) {
 	}
 }
 
-// startMembers starts a member with the default timing at each port, and waits until all know each other and are ready. A
-// member that still joins would get a write twice, because it also copies the maps.
+// startMembers starts a member with the default timing at each port, and waits until all know each
+// other and are ready. A member that still joins would get a write twice, because it also copies
+// the maps.
 func startMembers(t *testing.T, network *netns.Network) (all []*netns.Process) {
 	key := selkie.NewKey().Reveal()
 	for i, port := range network.Ports {

@@ -9,7 +9,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
-// Windows reserves hundreds of consecutive ports for TCP alone, and offers them for UDP one after another.
+// Windows reserves hundreds of consecutive ports for TCP alone, and offers them for UDP one after
+// another.
 func TestFreePortIsFoundAmongManyThatAreTakenForTCP(t *testing.T) {
 	t.Parallel()
 	host := netns.New(t, 1).Ports[0]

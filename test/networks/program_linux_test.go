@@ -66,7 +66,8 @@ func logLevel() slog.Level {
 }
 
 // serve prints what happens, and does what the lines of standard input say:
-// "report", "write" and the size of a value, "ask" and the arguments of [requester.ask], or "tell" and a text to be broadcast.
+// "report", "write" and the size of a value, "ask" and the arguments of [requester.ask], or "tell"
+// and a text to be broadcast.
 func serve(node *selkie.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -111,7 +112,8 @@ func serve(node *selkie.Node) {
 	}
 }
 
-// countGoroutines counts all goroutines and those that read an idle stream, both at the same instant.
+// countGoroutines counts all goroutines and those that read an idle stream, both at the same
+// instant.
 func countGoroutines() (all, idleStreams int) {
 	stacks := nodetest.Goroutines()
 	for _, stack := range stacks {
@@ -125,8 +127,8 @@ func countGoroutines() (all, idleStreams int) {
 // A requester makes requests, and counts their results.
 type requester struct{ answered, failed atomic.Int64 }
 
-// ask starts callers that divide themselves among the other members. The arguments are their number, how many requests each
-// makes one after another, and the size of these.
+// ask starts callers that divide themselves among the other members. The arguments are their
+// number, how many requests each makes one after another, and the size of these.
 func (r *requester) ask(ctx context.Context, node *selkie.Node, arguments string) {
 	var callers, count, size int
 	fmt.Sscan(arguments, &callers, &count, &size)

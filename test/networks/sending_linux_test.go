@@ -58,8 +58,8 @@ func echoIn(t *testing.T, n *netns.Namespace, at netip.AddrPort) {
 	}()
 }
 
-// Linux holds a datagram for three seconds while it asks for the hardware address of its receiver. These
-// datagrams are twice as much as the largest send buffer that a node asks for.
+// Linux holds a datagram for three seconds while it asks for the hardware address of its receiver.
+// These datagrams are twice as much as the largest send buffer that a node asks for.
 func TestDeadMachinesNeitherBlockSendingNorStarveTheLiving(t *testing.T) {
 	const dead, rounds = 24, 80
 	network := pair(t)

@@ -22,7 +22,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A weekend is a cluster in which most members are replaced while one is away. The member at the first address returns.
+// A weekend is a cluster in which most members are replaced while one is away. The member at the
+// first address returns.
 type weekend struct {
 	t       *testing.T
 	network *simnet.Network
@@ -94,8 +95,8 @@ func (w *weekend) replaceGhosts() {
 	}
 }
 
-// suspend stops the member for some time, during which the ghosts are replaced. If isBuffered, the packets for it wait
-// in its socket.
+// suspend stops the member for some time, during which the ghosts are replaced. If isBuffered, the
+// packets for it wait in its socket.
 func (w *weekend) suspend(d time.Duration, isBuffered bool, atEnd func()) {
 	isCut := nodetest.Around(parttest.Addr(0))
 	if isBuffered {
@@ -110,7 +111,8 @@ func (w *weekend) suspend(d time.Duration, isBuffered bool, atEnd func()) {
 	})
 }
 
-// wantAgreement checks that all members list exactly the living within some time, and that the ghosts never spread.
+// wantAgreement checks that all members list exactly the living within some time, and that the
+// ghosts never spread.
 func (w *weekend) wantAgreement(within time.Duration) {
 	w.t.Helper()
 	all := append([]*selkie.Node{w.away}, w.present...)
@@ -178,7 +180,8 @@ func TestOldDirectoryBringsNoMemberBack(t *testing.T) {
 func TestSuspendedMemberBringsNoMemberBack(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	// A pause below a minute does not count as a suspension, so it stands for one during which the clocks stand still.
+	// A pause below a minute does not count as a suspension, so it stands for one during which the
+	// clocks stand still.
 	const unnoticed = 50 * time.Second
 	for name, test := range map[string]struct {
 		survivors          int
@@ -244,7 +247,8 @@ func TestMemberThatReturnsBeforeItsNetworkDropsTheDeadOnceItIsBack(t *testing.T)
 	})
 }
 
-// A seed that restarts without its data founds a cluster that knows nobody, but that does not make the old one dead.
+// A seed that restarts without its data founds a cluster that knows nobody, but that does not make
+// the old one dead.
 func TestDismissedMembersAreFoundAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -290,7 +294,8 @@ func TestStepOfTheWallClockCausesNoEvents(t *testing.T) {
 	})
 }
 
-// The outage begins soon after the start, when the member has not exchanged packets with all others yet.
+// The outage begins soon after the start, when the member has not exchanged packets with all others
+// yet.
 func TestMemberThatIsBackListsTheOthers(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -19,8 +19,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// One of five machines loses power while a member sends 400 small broadcasts a second. The three healthy receivers keep
-// up, so no call may fail, and they get every message.
+// One of five machines loses power while a member sends 400 small broadcasts a second. The three
+// healthy receivers keep up, so no call may fail, and they get every message.
 func TestBroadcastsGoOnWhileOneMachineIsDead(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
@@ -36,8 +36,8 @@ func TestBroadcastsGoOnWhileOneMachineIsDead(t *testing.T) {
 	})
 }
 
-// A chat is a cluster whose first member broadcasts numbered payloads of 200 bytes. The test fails if a member gets one
-// twice, out of order or after a gap.
+// A chat is a cluster whose first member broadcasts numbered payloads of 200 bytes. The test fails
+// if a member gets one twice, out of order or after a gap.
 type chat struct {
 	t       *testing.T
 	network *simnet.Network
@@ -50,7 +50,8 @@ type chat struct {
 	handling []time.Duration // how long each member takes for a broadcast
 }
 
-// inChat runs a test with a round trip of 1 ms. The seed puts the timers of the members out of step.
+// inChat runs a test with a round trip of 1 ms. The seed puts the timers of the members out of
+// step.
 func inChat(t *testing.T, size int, seed uint64, test func(*testing.T, *chat), configure ...func(*selkie.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &chat{
@@ -108,7 +109,8 @@ func (c *chat) talk(perSecond int, d time.Duration) (failed int) {
 	return failed
 }
 
-// flood broadcasts all that the sender accepts for some time, and returns the most that were pending.
+// flood broadcasts all that the sender accepts for some time, and returns the most that were
+// pending.
 func (c *chat) flood(d time.Duration) (pending int) {
 	const pause = 10 * time.Millisecond
 	for range d / pause {
@@ -229,7 +231,8 @@ func TestProfileAllowsABacklogOfBroadcasts(t *testing.T) {
 	}, func(c *selkie.Config) { c.Protocol = swim.LAN(3) })
 }
 
-// Members that answer get no backlog, however slow they are, so that Leave can hand over what a flood has queued.
+// Members that answer get no backlog, however slow they are, so that Leave can hand over what a
+// flood has queued.
 func TestSlowMembersStillLimitAFloodOfBroadcasts(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -29,7 +29,8 @@ import (
 
 func strict(c *selkie.Config) { c.StrictBootstrap = true }
 
-// A headlessService stands in for the resolver. Its name lists all pods, behind a cache, as in Kubernetes.
+// A headlessService stands in for the resolver. Its name lists all pods, behind a cache, as in
+// Kubernetes.
 type headlessService struct {
 	network *mem.Network
 	ttl     time.Duration
@@ -301,7 +302,8 @@ func TestMembersThatMeetWhileInDoubtWaitTogether(t *testing.T) {
 	})
 }
 
-// The member with the maps ends the doubts of the others by connecting to them, but they cannot copy from it.
+// The member with the maps ends the doubts of the others by connecting to them, but they cannot
+// copy from it.
 func TestWaitingMembersDoNotStartAClusterWhenAnOldMemberAppears(t *testing.T) {
 	long.Only(t)
 	for range 30 {
@@ -411,8 +413,8 @@ func TestStrictBootstrapRefusesMoreSeedsThanItCanAsk(t *testing.T) {
 	})
 }
 
-// Pods are started and replaced at random times, while the name server caches for 30 s and fails now and then.
-// The address of a deleted pod is silent.
+// Pods are started and replaced at random times, while the name server caches for 30 s and fails
+// now and then. The address of a deleted pod is silent.
 func TestRolloutsNeverSplitTheClusterNorLoseTheMaps(t *testing.T) {
 	long.Only(t)
 	for seed := range uint64(20) {

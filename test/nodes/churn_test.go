@@ -26,12 +26,14 @@ var (
 // restartEvery makes 150 restarts a day.
 const restartEvery = 24 * time.Hour / 150
 
-// TestFigureOfChurn compares the heap of two nodes after many restarts of a third member with their heap after a
-// tenth of them. It takes minutes, so it runs only with -restarts. It is no Benchmark because those have no virtual time.
+// TestFigureOfChurn compares the heap of two nodes after many restarts of a third member with their
+// heap after a tenth of them. It takes minutes, so it runs only with -restarts. It is no Benchmark
+// because those have no virtual time.
 //
-// All settings have their defaults, except for a longer period, which saves probes. ForgetAfter and the times for
-// which sessions and messages are remembered do not depend on it. What is kept for some number of periods is gone
-// after 60 hours, long before the first measurement of 20,000 restarts. -churn-period 1s measures the default.
+// All settings have their defaults, except for a longer period, which saves probes. ForgetAfter and
+// the times for which sessions and messages are remembered do not depend on it. What is kept for
+// some number of periods is gone after 60 hours, long before the first measurement of 20,000
+// restarts. -churn-period 1s measures the default.
 func TestFigureOfChurn(t *testing.T) {
 	if *churnRestarts == 0 {
 		t.Skip("it needs -restarts")
@@ -132,7 +134,8 @@ func (c *churningCluster) restartUntil(restarts int) {
 	}
 }
 
-// work makes a member exchange each kind of data with those that stay. The map always has the same key.
+// work makes a member exchange each kind of data with those that stay. The map always has the same
+// key.
 func (c *churningCluster) work(ctx context.Context, n *selkie.Node) {
 	assert.Must(c.t, n.WaitReady(ctx))
 	payload := []byte(n.Self().Name())

@@ -90,7 +90,8 @@ func (c *tlsCrowd) join(t *testing.T, size int) {
 	nodetest.Settle(t, c.nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == size && n.Ready() == nil })
 }
 
-// write lets each member write 100 bytes every five seconds, and checks that the last writes arrive everywhere.
+// write lets each member write 100 bytes every five seconds, and checks that the last writes arrive
+// everywhere.
 func (c *tlsCrowd) write(t *testing.T, rounds int) {
 	var value string
 	for round := range rounds {
@@ -142,7 +143,8 @@ func TestFigureOfHandshakes(t *testing.T) {
 			}
 		}
 		time.Sleep(70 * time.Second)
-		// The transport keeps 48 connections, and a few may have opened since it last closed the idle ones.
+		// The transport keeps 48 connections, and a few may have opened since it last closed the
+		// idle ones.
 		if _, most := c.report(t, "70 s after a request to all"); most > 55 || c.deaths.Load() > 0 {
 			t.Errorf("a member has %d connections, and there were %d false deaths", most, c.deaths.Load())
 		}

@@ -347,7 +347,8 @@ func TestLimitOfConnectionsIsAProblem(t *testing.T) {
 
 const sharedTLS = "TLS on a shared port"
 
-// onSharedPort returns a transport, and the web server whose port it shares. That does not serve yet.
+// onSharedPort returns a transport, and the web server whose port it shares. That does not serve
+// yet.
 func onSharedPort(t *testing.T, ca *certtest.Cert) (*tcp.Transport, *http.Server, net.Listener) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

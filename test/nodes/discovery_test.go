@@ -221,8 +221,8 @@ func TestNoSeedEndsWithTheFirstMember(t *testing.T) {
 	})
 }
 
-// TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed: a stranger at the address of a seed comes too late to
-// matter.
+// TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed: a stranger at the address of a seed comes
+// too late to matter.
 func TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -71,7 +71,8 @@ func (f *farm) resolve() selkie.EndpointSet {
 	return set
 }
 
-// hostsOf returns the last numbers of the IPs of some endpoints, with a question mark for each stale one.
+// hostsOf returns the last numbers of the IPs of some endpoints, with a question mark for each
+// stale one.
 func hostsOf(endpoints []selkie.Endpoint) string {
 	var words []string
 	for _, e := range endpoints {
@@ -104,7 +105,8 @@ func listedBy(t *testing.T, api http.Handler) string {
 	return strings.Join(words, " ")
 }
 
-// recordSets returns a function that takes the sets that a sequence has yielded since its last call.
+// recordSets returns a function that takes the sets that a sequence has yielded since its last
+// call.
 func recordSets(sequence iter.Seq[selkie.EndpointSet]) (take func() []string) {
 	var mu sync.Mutex
 	var sets []string
@@ -329,7 +331,8 @@ func TestNameStandsForTheSuccessorOfAMemberThatHasMoved(t *testing.T) {
 	})
 }
 
-// Such a seed was alone at first, so its maps count for nothing until it has compared them with an older member.
+// Such a seed was alone at first, so its maps count for nothing until it has compared them with an
+// older member.
 func TestCallerJoinsAtOnceThroughASeedThatStartedLast(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -24,7 +24,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These tests print the figures of docs/performance.md. Their times are virtual, so they do not depend on the machine.
+// These tests print the figures of docs/performance.md. Their times are virtual, so they do not
+// depend on the machine.
 
 var fullFigures = flag.Bool("full", false, "run the tests of figures for a minute, and with all trials")
 
@@ -79,7 +80,8 @@ func (d *delays) note(payload []byte) {
 	d.all = append(d.all, time.Since(time.Unix(0, int64(binary.BigEndian.Uint64(payload)))))
 }
 
-// load lets each node send payloads at a rate, and checks that each arrives soon at so many receivers.
+// load lets each node send payloads at a rate, and checks that each arrives soon at so many
+// receivers.
 func (d *delays) load(t *testing.T, nodes []*selkie.Node, rate, size, receivers int, send func(n *selkie.Node, number int, payload []byte) error) {
 	sent := 0
 	for range rate * scaled(2, 60) {

@@ -54,7 +54,8 @@ func (l fullLink) run(t *testing.T, test func(t *testing.T, writer *selkie.Node,
 	})
 }
 
-// timeToNameFirewall blocks the writer's TCP after it has written for a while, and returns how soon it reports that.
+// timeToNameFirewall blocks the writer's TCP after it has written for a while, and returns how soon
+// it reports that.
 func (l fullLink) timeToNameFirewall(t *testing.T, after time.Duration) (took time.Duration) {
 	l.run(t, func(t *testing.T, writer *selkie.Node, block func()) {
 		stayWell(t, after, writer)

@@ -72,7 +72,8 @@ func TestRunningClusterGetsItsFirstKeyAndGivesItUp(t *testing.T) {
 	}
 }
 
-// exchangeAllSizes sends requests and writes around a ring, in sizes near the limit of a datagram and beyond it.
+// exchangeAllSizes sends requests and writes around a ring, in sizes near the limit of a datagram
+// and beyond it.
 func exchangeAllSizes(t *testing.T, nodes []*selkie.Node) {
 	t.Helper()
 	for i, n := range nodes {

@@ -68,7 +68,8 @@ func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
 	}
 }
 
-// The broadcasts are confirmed at once, but the write has to wait for the member that returns, which reads slowly.
+// The broadcasts are confirmed at once, but the write has to wait for the member that returns,
+// which reads slowly.
 func TestLeaveHandsOverBroadcastsToAMemberThatReturnsMeanwhile(t *testing.T) {
 	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {

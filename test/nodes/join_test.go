@@ -171,7 +171,8 @@ func TestJoinWhileLeaving(t *testing.T) {
 	})
 }
 
-// A hash ring may be made of the members as soon as Join has returned. Their list takes several packets.
+// A hash ring may be made of the members as soon as Join has returned. Their list takes several
+// packets.
 func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -2,8 +2,8 @@ package nodes
 
 import "time"
 
-// These are times and limits that users can observe. A change of one is a change of behaviour, so the tests state
-// them independently of the code.
+// These are times and limits that users can observe. A change of one is a change of behaviour, so
+// the tests state them independently of the code.
 const (
 	receiveGrace    = 2 * time.Second  // how long a sender waits for the first call of Receive
 	refusalShown    = 5 * time.Minute  // how long a refused address is named

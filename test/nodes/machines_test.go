@@ -97,7 +97,8 @@ func TestLostAddressIsAProblemUntilItReturns(t *testing.T) {
 	})
 }
 
-// The machine boots with a clock that is ahead, as if it kept local time, so its certificate looks expired.
+// The machine boots with a clock that is ahead, as if it kept local time, so its certificate looks
+// expired.
 func TestCertificateIsValidAgainWhenTheClockIsCorrected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

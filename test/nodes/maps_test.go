@@ -144,7 +144,8 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 	})
 }
 
-// The member's own probes are rare after a cut, and the others do not compare while their maps keep changing.
+// The member's own probes are rare after a cut, and the others do not compare while their maps keep
+// changing.
 func TestMemberThatWasDeclaredDownCatchesUpAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, length := range []time.Duration{20 * time.Second, 23 * time.Second} {

@@ -68,7 +68,8 @@ func echoOverHTTPS(b *testing.B, callers int, payload []byte) func() error {
 	}
 }
 
-// cpuOfCalls returns the CPU time of the process while each of some callers makes a number of calls.
+// cpuOfCalls returns the CPU time of the process while each of some callers makes a number of
+// calls.
 func cpuOfCalls(b *testing.B, callers, count int, call func() error) float64 {
 	var before, after syscall.Rusage
 	assert.Must(b, errors.Join(atOnce(callers, call), syscall.Getrusage(syscall.RUSAGE_SELF, &before)))
@@ -82,7 +83,8 @@ func cpuOfCalls(b *testing.B, callers, count int, call func() error) float64 {
 	return float64(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
 }
 
-// BenchmarkRequestsAgainstHTTPS reports the median ratio of the CPU times of an echo, both sides included.
+// BenchmarkRequestsAgainstHTTPS reports the median ratio of the CPU times of an echo, both sides
+// included.
 func BenchmarkRequestsAgainstHTTPS(b *testing.B) {
 	for _, size := range []int{64, 2 << 10, 64 << 10, 1 << 20} {
 		for _, callers := range []int{1, 64} {

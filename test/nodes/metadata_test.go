@@ -28,7 +28,8 @@ func named(name string) func(*selkie.Config) {
 	}
 }
 
-// timeUntil returns how long it takes until something holds for all nodes but a few, at most a minute.
+// timeUntil returns how long it takes until something holds for all nodes but a few, at most a
+// minute.
 func timeUntil(nodes []*selkie.Node, few int, holds func(*selkie.Node) bool) time.Duration {
 	began := time.Now()
 	for rest := slices.Clone(nodes); time.Since(began) < time.Minute; time.Sleep(5 * time.Millisecond) {
@@ -48,7 +49,8 @@ func numNamed(n *selkie.Node) (count int) {
 	return count
 }
 
-// The times are those of a simulated LAN. With -v it prints the figures of docs/internals/experiments.md.
+// The times are those of a simulated LAN. With -v it prints the figures of
+// docs/internals/experiments.md.
 func TestLargeCluster(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
@@ -112,8 +114,8 @@ func TestLargeCluster(t *testing.T) {
 	})
 }
 
-// A member is up or restarted, and its first message is delivered, when its name is known: also if its
-// tags need a stream, and if there are no streams.
+// A member is up or restarted, and its first message is delivered, when its name is known: also if
+// its tags need a stream, and if there are no streams.
 func TestMembersArriveWithTheirNames(t *testing.T) {
 	t.Parallel()
 	for name, configure := range map[string]func(*selkie.Config){

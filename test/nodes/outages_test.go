@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
-// These tests check that a short outage causes little further work, although first copies never wait.
+// These tests check that a short outage causes little further work, although first copies never
+// wait.
 
 func TestRequestsThatWaitThroughAnOutageCauseFewRepeatsAndThenAllSucceed(t *testing.T) {
 	t.Parallel()

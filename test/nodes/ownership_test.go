@@ -286,7 +286,8 @@ func TestSnapshotsFollowAMassJoin(t *testing.T) {
 	})
 }
 
-// lastSource returns from whom the node has last gained a key since the snapshot with a number, or zero.
+// lastSource returns from whom the node has last gained a key since the snapshot with a number, or
+// zero.
 func (s *snapshots) lastSource(since int, key string) (source netip.AddrPort) {
 	synctest.Wait()
 	s.mu.Lock()

@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// In a large cluster, ordinary traffic can replace the check after joining. That must not hide a firewall.
+// In a large cluster, ordinary traffic can replace the check after joining. That must not hide a
+// firewall.
 func TestBrokenPathOfANewcomerToALargeClusterIsNamed(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -36,7 +36,8 @@ func pathProblems(n *selkie.Node) (all string) {
 	return all
 }
 
-// wantPaths checks that there is one problem with the paths for each pattern, in which * stands for any text.
+// wantPaths checks that there is one problem with the paths for each pattern, in which * stands for
+// any text.
 func wantPaths(t *testing.T, n *selkie.Node, patterns ...string) {
 	t.Helper()
 	got := pathProblems(n)
@@ -51,7 +52,8 @@ func wantPaths(t *testing.T, n *selkie.Node, patterns ...string) {
 	}
 }
 
-// stayWell lets time pass, in which some nodes have to be ready and without problems with their paths.
+// stayWell lets time pass, in which some nodes have to be ready and without problems with their
+// paths.
 func stayWell(t *testing.T, d time.Duration, nodes ...*selkie.Node) {
 	t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end) && !t.Failed(); time.Sleep(time.Second / 2) {
@@ -347,8 +349,9 @@ func TestJoinersNameTheSeedWhoseMapsTheyCannotGet(t *testing.T) {
 	})
 }
 
-// The first member asks the second as a seed before that runs, so its introduction comes late. Until then its only
-// witness is the third. In about one start of ten that lasts for three rounds of trials.
+// The first member asks the second as a seed before that runs, so its introduction comes late.
+// Until then its only witness is the third. In about one start of ten that lasts for three rounds
+// of trials.
 func TestLoneWitnessWithAFaultIsOutweighedByAMemberThatIsIntroducedLate(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -33,7 +33,8 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 			}
 			nodetest.OnSimulatedLAN(t, c.members, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
-				// The members have joined at once, so the seed's link may have to carry the tags of every pair.
+				// The members have joined at once, so the seed's link may have to carry the tags of
+				// every pair.
 				pairs := c.members * (c.members - 1) / 2
 				time.Sleep(time.Duration(pairs*c.padding/c.rate) * time.Second)
 				nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == c.members })
@@ -144,8 +145,8 @@ func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
 	}, nodetest.WithPadding(10))
 }
 
-// Programs call Join, and then serve. The list that the seed sends must count even if the node has only just
-// concluded that it is alone.
+// Programs call Join, and then serve. The list that the seed sends must count even if the node has
+// only just concluded that it is alone.
 func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 5, 130} {
@@ -171,8 +172,8 @@ func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 	}
 }
 
-// Lost answers count against the seed's rate limit, the tags may be copied before the list has arrived, and a seed
-// that does not answer pings is asked for a random sample of its list.
+// Lost answers count against the seed's rate limit, the tags may be copied before the list has
+// arrived, and a seed that does not answer pings is asked for a random sample of its list.
 func TestNodeWithoutIncomingDatagramsIsReadySoon(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{2, 5, 130} {

@@ -22,7 +22,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These tests measure clusters in which members relay. With -v they print the figures of docs/sizing.md.
+// These tests measure clusters in which members relay. With -v they print the figures of
+// docs/sizing.md.
 
 var writers = flag.Int("writers", 48, "the size of the cluster in TestFigureOfManyWriters")
 
@@ -36,7 +37,8 @@ type countedMember struct {
 
 type countedCluster struct{ members []*countedMember }
 
-// startCounted starts an encrypted cluster with paths of a millisecond, whose first members imitate release 0.3.
+// startCounted starts an encrypted cluster with paths of a millisecond, whose first members imitate
+// release 0.3.
 func startCounted(t *testing.T, size, older int) *countedCluster {
 	c, network, key := &countedCluster{}, nodetest.NewSimulatedLAN(), selkie.NewKey()
 	for i := range size {
@@ -120,8 +122,8 @@ var inBroadcasts = medium{
 	},
 }
 
-// beat lets every member send 100 bytes a few times, and checks that all survivors get those of each other. It returns the
-// 99th percentile of their delays.
+// beat lets every member send 100 bytes a few times, and checks that all survivors get those of
+// each other. It returns the 99th percentile of their delays.
 func (c *countedCluster) beat(t *testing.T, name string, by medium) time.Duration {
 	ctx, stop := context.WithCancel(t.Context())
 	began, delays := time.Now(), make([][]time.Duration, len(c.members))

@@ -19,10 +19,11 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These tests check that narrow links and long paths cause no further work. With -v they print the figures of
-// docs/performance.md.
+// These tests check that narrow links and long paths cause no further work. With -v they print the
+// figures of docs/performance.md.
 
-// withMeteredLinks runs a test with a settled cluster whose paths have a round trip, and with the machines of its nodes.
+// withMeteredLinks runs a test with a settled cluster whose paths have a round trip, and with the
+// machines of its nodes.
 func withMeteredLinks(t *testing.T, size int, roundTrip time.Duration, test func(*testing.T, []*selkie.Node, []*simnet.Host)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, simnet.Conditions{Latency: roundTrip / 2})
@@ -72,7 +73,8 @@ func TestFigureOfANarrowUpload(t *testing.T) {
 				for time.Sleep(time.Second); nodes[1].Stats().PendingWrites > 0 && time.Since(began) < 3*least; {
 					time.Sleep(time.Second / 4)
 				}
-				// The upload is idle while a connection opens, while the members greet, and while the confirmation returns.
+				// The upload is idle while a connection opens, while the members greet, and while
+				// the confirmation returns.
 				sent := hosts[1].Sent().Since(before)
 				idle := time.Duration(sent.Dials) * c.roundTrip * 5 / 2
 				assert.AtMost(t, "time", time.Since(began), least*3/2+idle)

@@ -31,7 +31,8 @@ var (
 	allReleases          = append([]string{"b2bd704"}, releasesWithMaps...)
 )
 
-// statesBegan is when the clusters in testdata/releases started. They ran for less than two minutes.
+// statesBegan is when the clusters in testdata/releases started. They ran for less than two
+// minutes.
 var statesBegan = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 
 // A releasedState is a copy of a data directory that a release wrote.

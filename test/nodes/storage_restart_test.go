@@ -256,7 +256,8 @@ func TestMemberOfAReleasedStateHasLeftItsFormerAddressUnlessTheStateDeniesIt(t *
 	})
 }
 
-// A StatefulSet starts each pod when the one before it is ready, and the first one waits for the DNS cache.
+// A StatefulSet starts each pod when the one before it is ready, and the first one waits for the
+// DNS cache.
 func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
 	long.Only(t)
 	withService(t, 30*time.Second, func(t *testing.T, s *headlessService) {

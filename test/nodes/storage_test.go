@@ -124,8 +124,8 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 }
 
 // TestDiskThatDoesNotAnswerIsAProblem: a write that began does not end.
-// hangingDisk returns a disk whose writes wait for their result from the channel, from the call of hang until the
-// channel is closed.
+// hangingDisk returns a disk whose writes wait for their result from the channel, from the call of
+// hang until the channel is closed.
 func hangingDisk() (disk testhook.Hooks, hang func(), results chan error) {
 	var isHanging atomic.Bool
 	results = make(chan error)
@@ -159,8 +159,8 @@ func TestDiskThatDoesNotAnswerIsAProblem(t *testing.T) {
 	})
 }
 
-// TestCloseDoesNotWaitForADiskThatHangs for more than diskTimeout. Until the disk answers, nobody else
-// may use the directory.
+// TestCloseDoesNotWaitForADiskThatHangs for more than diskTimeout. Until the disk answers, nobody
+// else may use the directory.
 func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -48,7 +48,8 @@ func (c *zonedCluster) add() *selkie.Node {
 	return n
 }
 
-// crossings lets a member write a large value, and returns how many whole copies of it have crossed zones.
+// crossings lets a member write a large value, and returns how many whole copies of it have crossed
+// zones.
 func (c *zonedCluster) crossings(writer *selkie.Node) int {
 	const size = 60_000
 	before := c.network.Sent()

@@ -50,9 +50,9 @@ func TestCallersLeaveSilentServers(t *testing.T) {
 		{"power", powerCut, 67, 200, 4 * time.Second, 6 * time.Second},
 		{"power", powerCut, 6, 9, 4 * time.Second, 6 * time.Second},
 		{"power", powerCut, 20, 30, 4 * time.Second, 6 * time.Second},
-		// TODO: A caller sometimes gets no hint about a server (rule P1) until it probes that server
-		// itself. About one cut in a hundred then takes over 5 s, so this row fails in about one of
-		// 200 runs.
+		// TODO: A caller sometimes gets no hint about a server (rule P1) until it probes that
+		// server itself. About one cut in a hundred then takes over 5 s, so this row fails in about
+		// one of 200 runs.
 		{"zones", cutLink, 3, 9, 5 * time.Second, 7500 * time.Millisecond},
 		{"zones", cutLink, 10, 30, 5 * time.Second, 7500 * time.Millisecond},
 		{"link", cutLink, 1, 9, 30 * time.Second, 45 * time.Second}, // One side has to probe the other.
@@ -200,7 +200,8 @@ func TestServerReturnsWhenItsLinkIsRepaired(t *testing.T) {
 	report(t, "the time for which it is still missing", missing, 1100*time.Millisecond, 1650*time.Millisecond)
 }
 
-// Until a relay has reached one of the servers, the caller cannot tell such a firewall from a power cut.
+// Until a relay has reached one of the servers, the caller cannot tell such a firewall from a power
+// cut.
 func TestFirewallThatBlocksOnlyGossipOmitsNoMajority(t *testing.T) {
 	t.Parallel()
 	var times []time.Duration
@@ -228,7 +229,8 @@ func TestServerThatOnlyStreamsReachStays(t *testing.T) {
 	})
 }
 
-// Pings take longer over connections, and in a large cluster only the members that probe a suspect ping it.
+// Pings take longer over connections, and in a large cluster only the members that probe a suspect
+// ping it.
 func TestClustersOverConnections(t *testing.T) {
 	l := layout{size: 90, callers: 1, overTCP: true}
 	t.Run("loss", func(t *testing.T) {
@@ -252,7 +254,8 @@ func TestClustersOverConnections(t *testing.T) {
 			failed, others := s.drawServers(30)
 			listed = append(listed, s.observe(40*time.Second, powerCut(s, failed, others), failed).listed)
 		})
-		// The last ones often leave only with their verdicts, which occasionally take more than half a minute.
+		// The last ones often leave only with their verdicts, which occasionally take more than
+		// half a minute.
 		slices.Sort(listed)
 		t.Logf("they are listed for %v", listed)
 		assert.AtMost(t, "the median", listed[len(listed)/2], 20*time.Second)

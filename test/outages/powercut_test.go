@@ -19,7 +19,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
-// A room has machines that can be booted and switched off. Each offers web, and a service of its own.
+// A room has machines that can be booted and switched off. Each offers web, and a service of its
+// own.
 type room struct {
 	site
 	dirs  []string // empty for a machine without a data directory
@@ -101,8 +102,8 @@ func (r *room) serves(n *selkie.Node, i int) bool {
 	return false
 }
 
-// followBoot returns how long a node takes to be ready, and for how long it then serves a dead machine although most members
-// have been back for three seconds.
+// followBoot returns how long a node takes to be ready, and for how long it then serves a dead
+// machine although most members have been back for three seconds.
 func (r *room) followBoot(n *selkie.Node, dead int) (untilReady, served time.Duration) {
 	go func() {
 		for e := range n.Watch(r.t.Context()) {
@@ -189,7 +190,8 @@ func TestOneMachineStaysOffAfterAPowerCut(t *testing.T) {
 	}
 }
 
-// wantListedAsDown checks the members that have a data directory. The others cannot know of the dead one.
+// wantListedAsDown checks the members that have a data directory. The others cannot know of the
+// dead one.
 func (r *room) wantListedAsDown(living []int, dead int) {
 	r.t.Helper()
 	for _, i := range living {
@@ -200,7 +202,8 @@ func (r *room) wantListedAsDown(living []int, dead int) {
 	}
 }
 
-// To a node that has crashed, a partition looks like a power cut. The servers behind it may well be healthy.
+// To a node that has crashed, a partition looks like a power cut. The servers behind it may well be
+// healthy.
 func TestMemberThatRestartsBehindAPartitionKeepsItsEndpoints(t *testing.T) {
 	t.Parallel()
 	inRoom(t, 4, func(r *room) {

@@ -29,8 +29,8 @@ var (
 
 func TestMain(m *testing.M) { nodetest.Main(m) }
 
-// A layout describes a cluster. Its first members only call, and all others offer the service web. The last one also
-// offers db.
+// A layout describes a cluster. Its first members only call, and all others offer the service web.
+// The last one also offers db.
 type layout struct {
 	size, callers int
 	overTCP       bool
@@ -133,7 +133,8 @@ func (s *site) resolve(caller int, service string) (servers []int) {
 	return servers
 }
 
-// drawServers divides the members into some random servers and all others. The callers are the first of the others.
+// drawServers divides the members into some random servers and all others. The callers are the
+// first of the others.
 func (s *site) drawServers(count int) (drawn, others []int) {
 	for i := range s.callers {
 		others = append(others, i)
@@ -178,13 +179,16 @@ func (s *site) lose(share float64) {
 type observation struct {
 	// listed is the last time at which one of them got an endpoint of a failed member.
 	listed time.Duration
-	// missing is the longest total time for which one of them lacked an endpoint of a healthy member.
+	// missing is the longest total time for which one of them lacked an endpoint of a healthy
+	// member.
 	missing time.Duration
-	// busiest is the most packets that the members sent in one second, and packets is their number in all.
+	// busiest is the most packets that the members sent in one second, and packets is their number
+	// in all.
 	busiest, packets int
 }
 
-// observe follows the endpoints of web at up to five callers for some time. It sees every change, however short.
+// observe follows the endpoints of web at up to five callers for some time. It sees every change,
+// however short.
 func (s *site) observe(d time.Duration, callers, failed []int) (o observation) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), d)
 	defer cancel()
@@ -234,8 +238,8 @@ func (s *site) follow(ctx context.Context, caller int, failed []int) (o observat
 }
 
 // report prints the worst and the median of some figures, and fails if either exceeds its limit. A
-// median needs at least three figures. A seed does not fix the order of goroutines, so a rare run is
-// slower than the worst of 20 usually is.
+// median needs at least three figures. A seed does not fix the order of goroutines, so a rare run
+// is slower than the worst of 20 usually is.
 func report[T time.Duration | float64](t *testing.T, what string, figures []T, medianLimit, worstLimit T) {
 	t.Helper()
 	slices.Sort(figures)

@@ -59,7 +59,8 @@ func TestBalancersFailRequestsWithoutADrain(t *testing.T) {
 	}
 }
 
-// An instanceHost is a machine whose web servers register themselves. Each has an IP of its own, as containers do.
+// An instanceHost is a machine whose web servers register themselves. Each has an IP of its own, as
+// containers do.
 type instanceHost struct {
 	*machine
 	agent   *client.Client

@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// caddyPath returns where Caddy is. The test is skipped if that is missing, or too old for the guide.
+// caddyPath returns where Caddy is. The test is skipped if that is missing, or too old for the
+// guide.
 func caddyPath(t testing.TB) string {
 	t.Helper()
 	path := programPath(t, "caddy")

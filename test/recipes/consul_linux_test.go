@@ -24,11 +24,12 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// registryAgents is the size of the clusters that BenchmarkBesideConsul compares. The last agent answers the queries.
+// registryAgents is the size of the clusters that BenchmarkBesideConsul compares. The last agent
+// answers the queries.
 const registryAgents = 10
 
-// A serviceRegistry is a cluster of selkie or Consul on the loopback addresses of one machine. Each has the service
-// "checked", whose check connects to port 8080 every 10 s.
+// A serviceRegistry is a cluster of selkie or Consul on the loopback addresses of one machine. Each
+// has the service "checked", whose check connects to port 8080 every 10 s.
 type serviceRegistry struct {
 	name, dns string
 	asked     *daemon
@@ -126,8 +127,9 @@ func instanceAddr(i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, byte(i / 250), byte(1 + i%250)}), 80)
 }
 
-// BenchmarkBesideConsul makes the comparison in docs/performance.md, also with the release that SELKIE_BASELINE names. It
-// measures once, so run it with -benchtime 1x. SELKIE_BINARY names a build of selkie to use in place of the working tree.
+// BenchmarkBesideConsul makes the comparison in docs/performance.md, also with the release that
+// SELKIE_BASELINE names. It measures once, so run it with -benchtime 1x. SELKIE_BINARY names a
+// build of selkie to use in place of the working tree.
 func BenchmarkBesideConsul(b *testing.B) {
 	m := newMachines(b, "host 10.0.0.5")[0]
 	self := builtCommand(b)

@@ -23,7 +23,8 @@ func newDiscoverySite(t *testing.T) (*site, []backend) {
 	return s, s.startBackends(s.machines)
 }
 
-// newIdleDiscoverySite starts only the balancer's agent. Pairs of strings replace parts of the guide.
+// newIdleDiscoverySite starts only the balancer's agent. Pairs of strings replace parts of the
+// guide.
 func newIdleDiscoverySite(t *testing.T, servers int, replace ...string) *site {
 	replace = append(replace, "METRICS_TOKEN", discoveryToken, "refresh_interval: 5s", "refresh_interval: 1s",
 		"--service web=8080 ", `--tag zone=a"{{.}} --service live.web=8080 `,
@@ -37,7 +38,8 @@ func newIdleDiscoverySite(t *testing.T, servers int, replace ...string) *site {
 	return s
 }
 
-// checkFollows takes a proxy through a restart of its agent, a rolling restart, a failed check and a drain of the last server.
+// checkFollows takes a proxy through a restart of its agent, a rolling restart, a failed check and
+// a drain of the last server.
 func (s *site) checkFollows(p *proxy, backends []backend) {
 	t, c := s.t, s.balancer.client()
 	tr := s.sendThrough(p)

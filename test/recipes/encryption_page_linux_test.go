@@ -37,7 +37,8 @@ func (s *service) asRoot(script string) (string, error) {
 	return root.try("/bin/sh", "-ec", script)
 }
 
-// startServiceWithCertificate starts a service that has a key, and gives root the files for its switch to TLS.
+// startServiceWithCertificate starts a service that has a key, and gives root the files for its
+// switch to TLS.
 func startServiceWithCertificate(m *machine, key selkie.Key, dir, name string) *service {
 	s := newService(m, key)
 	for _, program := range []string{"install", "grep", "sed"} {
@@ -127,7 +128,8 @@ func TestDownloadJobOfTheManualInstallsOnlyAValidAndCurrentList(t *testing.T) {
 	}
 }
 
-// makeCertificatesOfThePage runs the commands of docs/agent/encryption.md, and returns their directory.
+// makeCertificatesOfThePage runs the commands of docs/agent/encryption.md, and returns their
+// directory.
 func makeCertificatesOfThePage(t *testing.T) string {
 	t.Helper()
 	programPath(t, "openssl")

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// BenchmarkIdleBesideInterfaces compares two idle agents that run at the same time, one of them on a
-// host with 200 further interfaces. It reports medians of five samples. Run it with -benchtime 1x.
+// BenchmarkIdleBesideInterfaces compares two idle agents that run at the same time, one of them on
+// a host with 200 further interfaces. It reports medians of five samples. Run it with -benchtime
+// 1x.
 func BenchmarkIdleBesideInterfaces(b *testing.B) {
 	const pairs, samples, period = 100, 5, 10 * time.Second
 	hosts := newMachines(b, "plain 10.0.0.5", "busy 10.0.0.6")

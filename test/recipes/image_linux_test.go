@@ -21,7 +21,8 @@ func shipped(t testing.TB, path string) string {
 	return mustRead(t, "../../"+path)
 }
 
-// pullImage gives the machine the directories and the user of the Dockerfile, and returns its commands.
+// pullImage gives the machine the directories and the user of the Dockerfile, and returns its
+// commands.
 func (m *machine) pullImage() (entrypoint, command []string) {
 	t, file := m.t, shipped(m.t, "deploy/Dockerfile")
 	t.Helper()

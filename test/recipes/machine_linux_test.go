@@ -16,8 +16,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
-// A machine is a container or a host on which shipped command lines run unchanged. It has its own network,
-// host name and root directory.
+// A machine is a container or a host on which shipped command lines run unchanged. It has its own
+// network, host name and root directory.
 type machine struct {
 	t       testing.TB
 	network *netns.Namespace
@@ -28,7 +28,8 @@ type machine struct {
 	env     []string           // of its processes
 }
 
-// newMachines returns machines in one subnet, each given as "NAME ADDRESS". They have /usr/bin/selkie.
+// newMachines returns machines in one subnet, each given as "NAME ADDRESS". They have
+// /usr/bin/selkie.
 func newMachines(t testing.TB, hosts ...string) (all []*machine) {
 	t.Helper()
 	skipUnlessReal(t)

@@ -44,7 +44,8 @@ func (p pod) list(path string) []any {
 	return list
 }
 
-// mountSecrets writes the files of the pod's volumes: a Secret or a projection of several, and perhaps a ConfigMap.
+// mountSecrets writes the files of the pod's volumes: a Secret or a projection of several, and
+// perhaps a ConfigMap.
 func (p pod) mountSecrets() {
 	p.t.Helper()
 	if volume := at(p.spec, "volumes.0.secret"); volume != nil {

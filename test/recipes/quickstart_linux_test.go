@@ -10,8 +10,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// stableOutput removes from a command's output what differs between two runs: ages, the lines of a timeline, the URL's
-// port and token, and the padding of columns.
+// stableOutput removes from a command's output what differs between two runs: ages, the lines of a
+// timeline, the URL's port and token, and the padding of columns.
 func stableOutput(text string) string {
 	varying := regexp.MustCompile(`(?m)^ +\d\d:\d\d:\d\d .*$|\b[\d.]+ ?s\b|\d+/#token=\w+`)
 	return strings.Join(strings.Fields(varying.ReplaceAllString(text, "")), " ")

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// These benchmarks measure how soon DNS drops an endpoint that has failed. Each iteration is one sample.
+// These benchmarks measure how soon DNS drops an endpoint that has failed. Each iteration is one
+// sample.
 
 // settle lets a new cluster calm down, and returns at a random point of its probe period.
 func settle() { <-time.After(5*time.Second + rand.N(time.Second)) }

@@ -19,7 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// checkResolver checks that a resolver on the balancer's machine follows the agent, whose API registers the instances.
+// checkResolver checks that a resolver on the balancer's machine follows the agent, whose API
+// registers the instances.
 func (s *site) checkResolver(ip string, restartAgent func()) {
 	t, agent := s.t, s.balancer.api()
 	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -71,7 +72,8 @@ func TestDnsmasqForwardsToTheAgent(t *testing.T) {
 func TestUnboundForwardsToTheAgent(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 0)
-	// With a trust anchor for the root, as on Debian, Unbound refuses unsigned answers unless the recipe allows them.
+	// With a trust anchor for the root, as on Debian, Unbound refuses unsigned answers unless the
+	// recipe allows them.
 	s.balancer.write("/unbound.conf", `server:
 		username: ""
 		chroot: ""
@@ -86,7 +88,8 @@ func TestUnboundForwardsToTheAgent(t *testing.T) {
 	s.checkResolver("127.0.0.1", s.restartDNSAgent)
 }
 
-// addLink creates a link for systemd-resolved, with the file in which systemd-networkd would publish its settings.
+// addLink creates a link for systemd-resolved, with the file in which systemd-networkd would
+// publish its settings.
 func (m *machine) addLink(name, addr, settings string) {
 	m.t.Helper()
 	m.network.Run(m.t, "", "ip", "link", "add", name, "up", "type", "veth", "peer", "name", name+"-peer")
@@ -120,7 +123,8 @@ func TestSystemdResolvedSendsOnlyTheDomainToTheAgent(t *testing.T) {
 	m.start(resolved)
 	s.checkResolver("127.0.0.53", s.restartDNSAgent)
 
-	// The agent would delay a negative answer, because systemd-resolved waits for every server that it has asked.
+	// The agent would delay a negative answer, because systemd-resolved waits for every server that
+	// it has asked.
 	s.dnsAgent.Signal(syscall.SIGSTOP)
 	defer s.dnsAgent.Signal(syscall.SIGCONT)
 	for name, code := range map[string]int{"www.example.": dns.RcodeSuccess, "missing.example.": dns.RcodeNameError} {

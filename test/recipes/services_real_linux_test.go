@@ -12,7 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// These tests run the commands and the configurations of docs/agent/services.md with Debian's programs.
+// These tests run the commands and the configurations of docs/agent/services.md with Debian's
+// programs.
 
 func TestPrometheusScrapesEveryEndpoint(t *testing.T) {
 	t.Parallel()

@@ -24,8 +24,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// A site has the load balancer's machine of docs/agent/services.md, and machines for web servers. Its agents run
-// with the command lines of that page.
+// A site has the load balancer's machine of docs/agent/services.md, and machines for web servers.
+// Its agents run with the command lines of that page.
 type site struct {
 	t        testing.TB
 	guide    string
@@ -60,7 +60,8 @@ func (s *site) recipe(beginning string) string {
 	return part(s.t, s.guide, "(?s)^```\\w+\n("+regexp.QuoteMeta(beginning)+".*?)^```")
 }
 
-// startProgram runs an installed program in the network of the machine, with the machine's root as its working directory.
+// startProgram runs an installed program in the network of the machine, with the machine's root as
+// its working directory.
 func (m *machine) startProgram(name string, args ...string) *daemon {
 	m.t.Helper()
 	c := exec.Command(programPath(m.t, name), args...)

@@ -126,7 +126,8 @@ func (tr *traffic) awaitServers(servers ...webServer) {
 	}
 }
 
-// finish ends the requests after one more second, in which the last change can show, and logs the results.
+// finish ends the requests after one more second, in which the last change can show, and logs the
+// results.
 func (tr *traffic) finish() []*proxy {
 	tr.t.Helper()
 	<-time.After(time.Second)

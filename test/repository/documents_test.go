@@ -68,7 +68,8 @@ func TestTestsInDocumentsExist(t *testing.T) {
 	}
 }
 
-// go test passes if a pattern matches nothing, so a command goes stale unnoticed when its test moves.
+// go test passes if a pattern matches nothing, so a command goes stale unnoticed when its test
+// moves.
 var longTest = regexp.MustCompile(`(?m)^func (Test\w+)\(.*\n(?:\tt\.Parallel\(\)\n)?\tlong\.Only`)
 
 func TestCommandsInDocumentsSelectSomething(t *testing.T) {

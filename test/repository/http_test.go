@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// A program that only embeds a node does not link an HTTP server. One that serves package admin gets no
-// profiles: net/http/pprof registers them in the default mux.
+// A program that only embeds a node does not link an HTTP server. One that serves package admin
+// gets no profiles: net/http/pprof registers them in the default mux.
 func TestLibraryBringsNoHTTPAndAdminNoProfiles(t *testing.T) {
 	long.Only(t)
 	imports := make(map[string][]string) // by package, without tests

@@ -83,7 +83,8 @@ func partOf(dir string) int {
 	return slices.IndexFunc(parts, func(part string) bool { return inside(dir, "internal/node/"+part) })
 }
 
-// wrongDirection says why the source of one directory may not import another, or nothing. It does not apply to tests.
+// wrongDirection says why the source of one directory may not import another, or nothing. It does
+// not apply to tests.
 func wrongDirection(from, to string) string {
 	switch {
 	case isWorkshop(from):
@@ -103,7 +104,8 @@ func wrongDirection(from, to string) string {
 	return ""
 }
 
-// isWorkshop reports whether a directory has fixtures, tools or tests, and so no part of the product.
+// isWorkshop reports whether a directory has fixtures, tools or tests, and so no part of the
+// product.
 func isWorkshop(dir string) bool {
 	return inside(dir, "internal/dev") || inside(dir, "internal/tools") || inside(dir, "test")
 }

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// sessionLife is the silence after which a session expires. The members of a cluster probe each other in
-	// turn, so even 10,000 of them hear from each other more often than that.
+	// sessionLife is the silence after which a session expires. The members of a cluster probe each
+	// other in turn, so even 10,000 of them hear from each other more often than that.
 	sessionLife = 12 * time.Hour
 	// expireEvery is the least time between two searches for expired sessions.
 	expireEvery = 10 * time.Minute
@@ -27,7 +27,8 @@ func (b *Box[A]) expire(now int64) {
 	}
 }
 
-// forget forgets a session. Its packets are challenged from then on, because they may be recordings.
+// forget forgets a session. Its packets are challenged from then on, because they may be
+// recordings.
 func (b *Box[A]) forget(s *session[A]) {
 	delete(b.sessions, s.id)
 	delete(b.reported, s.id)
@@ -38,9 +39,9 @@ func (b *Box[A]) forget(s *session[A]) {
 	b.forgotten.add(s.id)
 }
 
-// A sessionFilter is a Bloom filter of sessions. It never misses one that was added, so no recording escapes its
-// challenge. It mistakes 1% of other sessions for added ones when it has 20,000, and half of them at 140,000. Such
-// a mistake costs the sender one round trip.
+// A sessionFilter is a Bloom filter of sessions. It never misses one that was added, so no
+// recording escapes its challenge. It mistakes 1% of other sessions for added ones when it has
+// 20,000, and half of them at 140,000. Such a mistake costs the sender one round trip.
 type sessionFilter struct {
 	key  siphash.Key // so that the members do not all make the same mistakes
 	bits []uint64

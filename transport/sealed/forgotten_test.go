@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// afterExpiry lets a peer hear from somebody else once its present sessions have expired, and returns that time.
+// afterExpiry lets a peer hear from somebody else once its present sessions have expired, and
+// returns that time.
 func afterExpiry(t *testing.T, now int64, p *peer) int64 {
 	t.Helper()
 	now += int64(sessionLife) + second

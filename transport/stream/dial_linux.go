@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// A dialWatch finds out why a dial was refused. Linux reports both a reset and an ICMP "port unreachable" as
-// ECONNREFUSED, but only the latter leaves a message at the socket. Package net closes that, so the watch keeps a copy.
+// A dialWatch finds out why a dial was refused. Linux reports both a reset and an ICMP "port
+// unreachable" as ECONNREFUSED, but only the latter leaves a message at the socket. Package net
+// closes that, so the watch keeps a copy.
 type dialWatch struct{ copies []int }
 
 // prepare asks for the messages. The dial works without them.
@@ -28,8 +29,8 @@ func setReports(fd int, network string, on int) error {
 	return syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, syscall.IP_RECVERR, on)
 }
 
-// end reports whether a refusal, if there was one, has come by ICMP. It turns the messages off again: each would break
-// an open connection.
+// end reports whether a refusal, if there was one, has come by ICMP. It turns the messages off
+// again: each would break an open connection.
 func (w *dialWatch) end(network string) (gotICMP bool) {
 	for _, fd := range w.copies {
 		_, _, _, _, err := syscall.Recvmsg(fd, nil, nil, syscall.MSG_ERRQUEUE|syscall.MSG_DONTWAIT)

@@ -7,7 +7,8 @@ import (
 	"unsafe"
 )
 
-// refusalTime is how long Windows repeats a refused request for a connection before it reports the refusal.
+// refusalTime is how long Windows repeats a refused request for a connection before it reports the
+// refusal.
 const refusalTime = 2 * time.Second
 
 // Names of mstcpip.h.

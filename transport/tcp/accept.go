@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// silence is after how long a caller is told our transport. One on UDP waits a second for us to speak first.
+// silence is after how long a caller is told our transport. One on UDP waits a second for us to
+// speak first.
 const silence = 500 * time.Millisecond
 
 // errBare is the error of a caller that has only tested whether the port is open.
@@ -55,7 +56,8 @@ func (t *Transport) answer(c *conn) error {
 	return t.admit(c, protocol == packetsProtocol)
 }
 
-// firstBytes returns the knock or the first byte of a caller on our transport. Silent callers and others get a notice.
+// firstBytes returns the knock or the first byte of a caller on our transport. Silent callers and
+// others get a notice.
 func (t *Transport) firstBytes(c *conn) ([]byte, error) {
 	began, first := time.Now(), make([]byte, 1, tcplink.KnockSize)
 	notify := sync.OnceFunc(func() { _, _ = c.socket.Write(t.kind().Notice()) }) // a broken connection fails the next step
@@ -106,8 +108,9 @@ func (t *Transport) admit(c *conn, carriesPackets bool) error {
 	}
 }
 
-// admitPackets takes a connection for datagrams. We send on it too if its caller has a certificate, and comes from
-// the address that it names. Otherwise a wrong address would take the datagrams of another member.
+// admitPackets takes a connection for datagrams. We send on it too if its caller has a certificate,
+// and comes from the address that it names. Otherwise a wrong address would take the datagrams of
+// another member.
 func (t *Transport) admitPackets(c *conn) error {
 	peer, err := (&frameReader{from: c.Conn}).addr(c.remote.Addr())
 	if err != nil {

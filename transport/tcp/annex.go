@@ -17,8 +17,8 @@ type annex struct {
 	problems    *atomic.Pointer[[]concern.Concern]
 }
 
-// annexes leads from the CAs of a configuration to its annex, so that a program may clone the configuration to add a
-// check. The values must not keep the keys alive.
+// annexes leads from the CAs of a configuration to its annex, so that a program may clone the
+// configuration to add a check. The values must not keep the keys alive.
 var annexes sync.Map // weak.Pointer[x509.CertPool] to annex
 
 func (a annex) attachTo(cas *x509.CertPool) {

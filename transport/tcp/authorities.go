@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// authorities are the usable content of a CA file, and the revocations that the file has lost. They never change.
+// authorities are the usable content of a CA file, and the revocations that the file has lost. They
+// never change.
 type authorities struct {
 	from  *pemFile
 	own   tls.Certificate // our chain without its key; it is a part of known
@@ -27,11 +28,13 @@ type authorities struct {
 	gaps     []concern.Concern // about revocations that may be missed
 }
 
-// maxKeptCRLs bounds authorities.kept. A list is kept only if it has an entry that all newer ones lack.
+// maxKeptCRLs bounds authorities.kept. A list is kept only if it has an entry that all newer ones
+// lack.
 const maxKeptCRLs = 64
 
-// readAuthorities returns the CAs and CRLs of a file. The revocations of the earlier authorities stay in force until
-// a later list of the same CA replaces them, so that an empty, damaged or outdated download readmits nobody.
+// readAuthorities returns the CAs and CRLs of a file. The revocations of the earlier authorities
+// stay in force until a later list of the same CA replaces them, so that an empty, damaged or
+// outdated download readmits nobody.
 func readAuthorities(f *pemFile, own tls.Certificate, earlier authorities) (authorities, error) {
 	cas, warnings, err := f.certificates()
 	if err != nil {
@@ -123,7 +126,8 @@ func (a authorities) lostCRLs() (warnings []concern.Concern) {
 	return warnings
 }
 
-// doubtfulCRLs returns warnings about the lists of the file that are stale or incomplete, or whose CA is unknown.
+// doubtfulCRLs returns warnings about the lists of the file that are stale or incomplete, or whose
+// CA is unknown.
 func (a authorities) doubtfulCRLs() []concern.Concern {
 	warnings := slices.Clone(a.gaps)
 	for _, l := range a.crls[:len(a.crls)-len(a.kept)] {

@@ -64,8 +64,8 @@ func is[E error](err error) bool {
 	return ok
 }
 
-// causeOfAlert returns the cause if the other side has refused our certificate in the handshake. Package tls has one
-// alert for all that a callback finds.
+// causeOfAlert returns the cause if the other side has refused our certificate in the handshake.
+// Package tls has one alert for all that a callback finds.
 func causeOfAlert(err error) cause {
 	switch alertOf(err) {
 	case "tls: unknown certificate authority":
@@ -78,7 +78,8 @@ func causeOfAlert(err error) cause {
 	return noCause
 }
 
-// alertOf returns the alert of the other side in an error, or "". Package tls exports alerts only as text.
+// alertOf returns the alert of the other side in an error, or "". Package tls exports alerts only
+// as text.
 func alertOf(err error) string {
 	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
 		return alert.Err.Error()
@@ -86,7 +87,8 @@ func alertOf(err error) string {
 	return ""
 }
 
-// describe continues "has a certificate". It quotes what the certificate says, which anybody may have written.
+// describe continues "has a certificate". It quotes what the certificate says, which anybody may
+// have written.
 func describe(err error, now time.Time) concern.Concern {
 	if e, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && e.Cert != nil {
 		return describeAuthority(e)
@@ -116,7 +118,8 @@ func describe(err error, now time.Time) concern.Concern {
 	}
 }
 
-// describeAuthority passes on why a CA with the right name did not count. Package x509 exports that only as text.
+// describeAuthority passes on why a CA with the right name did not count. Package x509 exports that
+// only as text.
 func describeAuthority(e x509.UnknownAuthorityError) concern.Concern {
 	_, rest, _ := strings.Cut(e.Error(), "possibly because of ")
 	quoted, _ := strconv.QuotedPrefix(rest)
@@ -130,8 +133,8 @@ func describeAuthority(e x509.UnknownAuthorityError) concern.Concern {
 	}
 }
 
-// isExpiring reports whether a certificate is overdue for renewal. Some issuers renew only when a tenth of the
-// lifetime is left.
+// isExpiring reports whether a certificate is overdue for renewal. Some issuers renew only when a
+// tenth of the lifetime is left.
 func isExpiring(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < min(max(c.NotAfter.Sub(c.NotBefore)/20, 15*time.Second), 14*24*time.Hour)
 }

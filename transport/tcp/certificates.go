@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// certificates makes the handshakes of TLS, and knows what is wrong with them. Its methods may be called
-// concurrently.
+// certificates makes the handshakes of TLS, and knows what is wrong with them. Its methods may be
+// called concurrently.
 type certificates struct {
 	source func() *tls.Config
 	faults faults
@@ -52,7 +52,8 @@ func (c *certificates) ask(old *settings) (*settings, error) {
 	}
 }
 
-// refresh returns the settings. The ones before stay in use if the source is slow, or its result is not valid.
+// refresh returns the settings. The ones before stay in use if the source is slow, or its result is
+// not valid.
 func (c *certificates) refresh() *settings {
 	late := time.NewTimer(sourceTime)
 	defer late.Stop()
@@ -94,8 +95,9 @@ func (c *certificates) beginAsking() <-chan struct{} {
 	return c.asked
 }
 
-// call makes the handshake of a connection that we have dialled. The other side is verified right after it, before
-// any data is exchanged. Thus it has seen our certificate, and can be told why its own is refused.
+// call makes the handshake of a connection that we have dialled. The other side is verified right
+// after it, before any data is exchanged. Thus it has seen our certificate, and can be told why its
+// own is refused.
 func (c *certificates) call(to *conn, protocol string) error {
 	s := c.refresh()
 	own := s.credential
@@ -182,7 +184,8 @@ func (c *certificates) readVerdict(from *conn) error {
 	return c.noteRefusal(from, why)
 }
 
-// noteRefusal records that the verified other side of a connection refuses our certificate, and returns the error.
+// noteRefusal records that the verified other side of a connection refuses our certificate, and
+// returns the error.
 func (c *certificates) noteRefusal(by *conn, why cause) error {
 	p := by.pass.Load()
 	mayBeRevoked := why == revoked || why == otherCause // an older certificate must not undo a revocation

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// spiffeID matches what section 2 of the standard SPIFFE-ID allows, except that it also matches the segments . and ..
-// which never get below a prefix.
+// spiffeID matches what section 2 of the standard SPIFFE-ID allows, except that it also matches the
+// segments . and .. which never get below a prefix.
 var spiffeID = regexp.MustCompile(`^spiffe://[a-z0-9._-]+(/[A-Za-z0-9._-]+)*$`)
 
-// irregularity says how a certificate breaks the standard of the names by which it is admitted, or returns "" if one
-// of those names is in order. The result continues "has a certificate". Such a certificate is not refused, because
-// clusters depend on those that earlier releases have admitted.
+// irregularity says how a certificate breaks the standard of the names by which it is admitted, or
+// returns "" if one of those names is in order. The result continues "has a certificate". Such a
+// certificate is not refused, because clusters depend on those that earlier releases have admitted.
 func irregularity(c *x509.Certificate, serverName string) string {
 	var found []string
 	for _, name := range c.DNSNames {
@@ -41,7 +41,8 @@ func dnsIrregularity(name string) string {
 	return ""
 }
 
-// spiffeIrregularity applies the rules for a leaf certificate in sections 2 and 5.2 of the standard X509-SVID.
+// spiffeIrregularity applies the rules for a leaf certificate in sections 2 and 5.2 of the standard
+// X509-SVID.
 func spiffeIrregularity(c *x509.Certificate, uri *url.URL) string {
 	switch {
 	case uri.Scheme != "spiffe":

@@ -47,7 +47,8 @@ func (c *conn) KeepAlive(idle time.Duration) {
 	}
 }
 
-// hostOf returns the address of a caller without its port. It is invalid on a network with other addresses.
+// hostOf returns the address of a caller without its port. It is invalid on a network with other
+// addresses.
 func hostOf(socket net.Conn) netip.AddrPort {
 	at, _ := netip.ParseAddrPort(socket.RemoteAddr().String())
 	return netip.AddrPortFrom(at.Addr().Unmap(), 0)

@@ -29,8 +29,8 @@ func (c *credential) hasEnded() bool {
 	return why == revoked || why == outOfDate
 }
 
-// judge finds out whether a member with these settings would accept a certificate of ours, in both directions. The
-// handshake is skipped for one that has passed it before.
+// judge finds out whether a member with these settings would accept a certificate of ours, in both
+// directions. The handshake is skipped for one that has passed it before.
 func (s *settings) judge(own tls.Certificate, hasPassed bool) (*credential, error) {
 	chain, err := x509.ParseCertificates(slices.Concat(own.Certificate...))
 	if err != nil || len(chain) == 0 {
@@ -57,7 +57,8 @@ func (s *settings) judge(own tls.Certificate, hasPassed bool) (*credential, erro
 	return c, nil
 }
 
-// rehearse makes a handshake in memory with a certificate on both sides, to see whether TLS can sign with its key.
+// rehearse makes a handshake in memory with a certificate on both sides, to see whether TLS can
+// sign with its key.
 func rehearse(own tls.Certificate) error {
 	cfg := &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, SessionTicketsDisabled: true,

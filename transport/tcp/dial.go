@@ -26,8 +26,8 @@ const (
 )
 
 const (
-	// dialTime lets the system repeat a lost request once. It would then wait ever longer, and so would the end of
-	// a partition.
+	// dialTime lets the system repeat a lost request once. It would then wait ever longer, and so
+	// would the end of a partition.
 	dialTime = 1500 * time.Millisecond
 	// turn is how long a handshake keeps others waiting. The other side may be paused.
 	turn = 250 * time.Millisecond
@@ -80,7 +80,8 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 	}
 }
 
-// call opens a connection that we have dialled. The error is a [tcplink.Refusal] if it can name the reason.
+// call opens a connection that we have dialled. The error is a [tcplink.Refusal] if it can name the
+// reason.
 func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual bool, err error) {
 	defer time.AfterFunc(openingTime, c.close).Stop() // the deadlines of a stream are its user's
 	began, first := time.Now(), []byte(tcplink.Stream)
@@ -94,7 +95,8 @@ func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual boo
 		}
 		first = []byte{byte(noCause)}
 	}
-	// A connection without a buffer would block while the other side writes its refusal. If writing fails, so does reading.
+	// A connection without a buffer would block while the other side writes its refusal. If writing
+	// fails, so does reading.
 	t.workers.start(func() { _, _ = c.Write(append(first, address...)) })
 	answer := make([]byte, 1)
 	_, err = io.ReadFull(c, answer)
@@ -113,7 +115,8 @@ func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual boo
 	return answer[0] == welcomeMutual, err
 }
 
-// noteHandshake notes how long a successful handshake took. A failed one says nothing about the load.
+// noteHandshake notes how long a successful handshake took. A failed one says nothing about the
+// load.
 func (t *Transport) noteHandshake(took time.Duration) {
 	if took >= slowHandshake {
 		t.slowUntil.Store(new(time.Now().Add(slowMemory * took)))

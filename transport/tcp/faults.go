@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// faults are the latest handshakes that failed because of a certificate, and the certificates of others that will
-// fail soon or break a standard. Its methods may be called concurrently.
+// faults are the latest handshakes that failed because of a certificate, and the certificates of
+// others that will fail soon or break a standard. Its methods may be called concurrently.
 type faults struct {
 	mu       sync.Mutex
 	known    []fault // the oldest first
@@ -29,7 +29,8 @@ type fault struct {
 const (
 	// maxFaults bounds faults.known: anybody can cause one.
 	maxFaults = 16
-	// faultMemory is how long a fault stays. A node that looks for a cluster asks at least every two minutes.
+	// faultMemory is how long a fault stays. A node that looks for a cluster asks at least every
+	// two minutes.
 	faultMemory = 5 * time.Minute
 	// repairedMemory is how long one stays that seems repaired.
 	repairedMemory = 10 * time.Second

@@ -16,32 +16,36 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 )
 
-// Files returns a [Config.TLS] from PEM files: our certificate with its chain, its key, and the CAs of all members.
-// One file may serve as several of them.
+// Files returns a [Config.TLS] from PEM files: our certificate with its chain, its key, and the CAs
+// of all members. One file may serve as several of them.
 //
-// The peer is a DNS name or a URI, such as a SPIFFE ID, that the certificate of every member has among its
-// alternative names. Without it, every certificate of the CAs would be a member. A wildcard does not stand for it, and
-// addresses need not be in certificates.
+// The peer is a DNS name or a URI, such as a SPIFFE ID, that the certificate of every member has
+// among its alternative names. Without it, every certificate of the CAs would be a member. A
+// wildcard does not stand for it, and addresses need not be in certificates.
 //
-// The CA file may also hold certificate revocation lists (CRLs). A [Transport] refuses the certificates in them, also
-// on open connections. If the file loses a list and has no later one of the same CA, the revocations stay in force
-// until the program ends. The node reports that as a problem, as it does the blocks that cannot be used.
+// The CA file may also hold certificate revocation lists (CRLs). A [Transport] refuses the
+// certificates in them, also on open connections. If the file loses a list and has no later one of
+// the same CA, the revocations stay in force until the program ends. The node reports that as a
+// problem, as it does the blocks that cannot be used.
 //
-// Changed files are read again within two seconds, the CAs independently of the certificate and its key. While files
-// cannot be read or do not fit together, the old ones stay in use, and the node has a problem. At the start that is an
-// error. A certificate that works also stays in use while its successor would be refused.
+// Changed files are read again within two seconds, the CAs independently of the certificate and its
+// key. While files cannot be read or do not fit together, the old ones stay in use, and the node
+// has a problem. At the start that is an error. A certificate that works also stays in use while
+// its successor would be refused.
 //
-// The configuration has no callbacks, so a clone may get one that refuses more. The CRLs apply to a clone as long as
-// it keeps ClientCAs or RootCAs.
+// The configuration has no callbacks, so a clone may get one that refuses more. The CRLs apply to a
+// clone as long as it keeps ClientCAs or RootCAs.
 func Files(cert, key, ca, peer string) (func() *tls.Config, error) {
 	return FilesForPeers(cert, key, ca, []string{peer})
 }
 
-// FilesForPeers is like [Files], but admits a certificate that matches any of several peer names. It needs at least one.
+// FilesForPeers is like [Files], but admits a certificate that matches any of several peer names.
+// It needs at least one.
 //
-// In both functions, the name "dns-suffix:nodes.example.com" matches all DNS names below that domain except wildcards,
-// and "uri-prefix:spiffe://example.com/nodes" matches all URIs below that path. With these forms or with several names,
-// only a [Transport] understands the ServerName of the configuration.
+// In both functions, the name "dns-suffix:nodes.example.com" matches all DNS names below that
+// domain except wildcards, and "uri-prefix:spiffe://example.com/nodes" matches all URIs below that
+// path. With these forms or with several names, only a [Transport] understands the ServerName of
+// the configuration.
 func FilesForPeers(cert, key, ca string, peers []string) (func() *tls.Config, error) {
 	if len(peers) == 0 {
 		return nil, errors.New("tcp: there is no peer name")
@@ -122,8 +126,8 @@ func (f *files) readPair() error {
 	return f.pairErr
 }
 
-// readCAs takes the CAs from their file. A file with a damaged block may be half written. If it stays that way and
-// still has our own CA, the rest of it is used, because it may remove another.
+// readCAs takes the CAs from their file. A file with a damaged block may be half written. If it
+// stays that way and still has our own CA, the rest of it is used, because it may remove another.
 func (f *files) readCAs() error {
 	ca := readPEM(f.paths[2], f.ca)
 	if ca != f.ca {
@@ -152,8 +156,9 @@ func (f *files) readCAs() error {
 	return nil
 }
 
-// use makes the configuration. If the CAs refuse the pair of the files and accept the one in use, it keeps that, and
-// returns why. The CAs change in any case, because that may end the access of others.
+// use makes the configuration. If the CAs refuse the pair of the files and accept the one in use,
+// it keeps that, and returns why. The CAs change in any case, because that may end the access of
+// others.
 func (f *files) use() (err error) {
 	pair, cas, old := f.pair, f.pool, f.current
 	if old != nil && !isSameChain(pair, old.Certificates[0]) {
@@ -171,7 +176,8 @@ func isSameChain(a, b tls.Certificate) bool {
 	return slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal)
 }
 
-// report publishes the warnings, and the failures that have lasted longer than it takes to replace the files.
+// report publishes the warnings, and the failures that have lasted longer than it takes to replace
+// the files.
 func (f *files) report(failures ...error) {
 	if cmp.Or(failures...) == nil {
 		f.failingSince = time.Time{}

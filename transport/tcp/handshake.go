@@ -22,8 +22,8 @@ type handshakeError struct {
 func (e handshakeError) Error() string   { return e.why.Error() }
 func (e handshakeError) Unwrap() []error { return []error{e.why, e.cause} }
 
-// explainHandshake adds the likely reason to the error of a handshake that we have begun. The text leaves out our
-// port, so that it is the same for every attempt.
+// explainHandshake adds the likely reason to the error of a handshake that we have begun. The text
+// leaves out our port, so that it is the same for every attempt.
 func explainHandshake(err error) error {
 	switch {
 	case is[tcplink.Refusal](err), errors.Is(err, net.ErrClosed):

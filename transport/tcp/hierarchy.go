@@ -6,9 +6,10 @@ import (
 	"slices"
 )
 
-// A hierarchy has the CAs that a member knows from its own files, trusted or not. A verified chain ends at the first
-// trusted CA, so only the hierarchy shows what lies above that. The certificates that a peer sends have no place in
-// it, because a revoked peer would leave out what counts against it.
+// A hierarchy has the CAs that a member knows from its own files, trusted or not. A verified chain
+// ends at the first trusted CA, so only the hierarchy shows what lies above that. The certificates
+// that a peer sends have no place in it, because a revoked peer would leave out what counts against
+// it.
 type hierarchy []*x509.Certificate
 
 // issuersOf returns the CAs that have signed a certificate. A root is its own issuer.
@@ -68,8 +69,8 @@ func checkLists(lists []*crl, c, issuer *x509.Certificate) error {
 	return nil
 }
 
-// missingLink returns the highest known CA at or above a trusted one, if a list might revoke its unknown issuer.
-// Otherwise it returns nil.
+// missingLink returns the highest known CA at or above a trusted one, if a list might revoke its
+// unknown issuer. Otherwise it returns nil.
 func (h hierarchy) missingLink(trusted *x509.Certificate, lists []*crl) *x509.Certificate {
 	line := h.lineOf(trusted)
 	if slices.ContainsFunc(line, isSelfIssued) {

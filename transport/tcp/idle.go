@@ -6,14 +6,16 @@ import (
 )
 
 const (
-	// maxKept is how many connections stay open however idle they are. It is more than a small cluster needs.
+	// maxKept is how many connections stay open however idle they are. It is more than a small
+	// cluster needs.
 	maxKept = 48
 	// idleTime is how long any other connection stays open without a datagram.
 	idleTime = time.Minute
 )
 
-// retireIdle ends the connections that were needed only once, such as those of a seed. Those on which only the
-// other side sends are counted apart, because without TLS each member has one of either kind.
+// retireIdle ends the connections that were needed only once, such as those of a seed. Those on
+// which only the other side sends are counted apart, because without TLS each member has one of
+// either kind.
 func (s *peers) retireIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -21,7 +23,8 @@ func (s *peers) retireIdle() {
 	s.retireIdlest(len(s.inUse)-len(s.routes)-maxKept, false)
 }
 
-// retireIdlest retires up to a number of idle connections of one kind, the least recently used first.
+// retireIdlest retires up to a number of idle connections of one kind, the least recently used
+// first.
 func (s *peers) retireIdlest(most int, isRoute bool) {
 	if most <= 0 {
 		return

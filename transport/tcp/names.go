@@ -39,7 +39,8 @@ func isDNSName(name string) bool {
 // peerSeparator stands between the peer names in a ServerName. No valid name contains it.
 const peerSeparator = "\n"
 
-// hasName reports whether an alternative name of a certificate matches one of the peer names in a ServerName.
+// hasName reports whether an alternative name of a certificate matches one of the peer names in a
+// ServerName.
 func hasName(c *x509.Certificate, serverName string) bool {
 	return slices.ContainsFunc(strings.Split(serverName, peerSeparator), func(peer string) bool { return matchesPeer(c, peer) })
 }

@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// offers chooses which of our certificates a host is shown, because it may not trust the newest one yet. It goes by
-// the host, since a handshake knows nothing else of a caller. Its methods may be called concurrently.
+// offers chooses which of our certificates a host is shown, because it may not trust the newest one
+// yet. It goes by the host, since a handshake knows nothing else of a caller. Its methods may be
+// called concurrently.
 type offers struct {
 	open func() []*packets
 
@@ -15,11 +16,13 @@ type offers struct {
 	fallback map[netip.Addr]*credential
 }
 
-// maxFallbacks bounds offers.fallback. It is emptied when it is full, which costs each host a failed handshake.
+// maxFallbacks bounds offers.fallback. It is emptied when it is full, which costs each host a
+// failed handshake.
 const maxFallbacks = 4096
 
-// choose returns the certificate for a new connection. A stream has no second attempt, so it gets the oldest one that
-// the host accepts on a connection for datagrams. An unknown host may be the NAT in front of any member.
+// choose returns the certificate for a new connection. A stream has no second attempt, so it gets
+// the oldest one that the host accepts on a connection for datagrams. An unknown host may be the
+// NAT in front of any member.
 func (o *offers) choose(s *settings, host netip.Addr, isStream bool) *credential {
 	if len(s.previous) == 0 {
 		return s.credential

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// packets is a connection that carries datagrams. One goroutine reads it, and another runs while there is something
-// to write.
+// packets is a connection that carries datagrams. One goroutine reads it, and another runs while
+// there is something to write.
 type packets struct {
 	*conn
 	peer, self netip.AddrPort // self is our address when it began
@@ -30,8 +30,8 @@ type packets struct {
 	awaitsPong bool
 }
 
-// idleTest is after how long the system tests an idle connection. So firewalls remember it, and one to a machine
-// that is gone ends.
+// idleTest is after how long the system tests an idle connection. So firewalls remember it, and one
+// to a machine that is gone ends.
 const idleTest = 2 * time.Minute
 
 func (t *Transport) newPackets(c *conn, peer, self netip.AddrPort, isMutual bool) *packets {
@@ -138,7 +138,8 @@ func (p *packets) take() (frames []byte, n int, isLast bool) {
 	return frames, n, p.isRetired
 }
 
-// read passes datagrams on until the connection ends. It returns nil if the other side has announced that.
+// read passes datagrams on until the connection ends. It returns nil if the other side has
+// announced that.
 func (p *packets) read(to chan<- datagram) error {
 	for frames := (&frameReader{from: p.Conn}); ; {
 		data, s, err := frames.next()
@@ -164,8 +165,8 @@ func (p *packets) read(to chan<- datagram) error {
 	}
 }
 
-// carry begins to use a connection for datagrams. It reads on a new goroutine, because a handshake leaves a large
-// stack.
+// carry begins to use a connection for datagrams. It reads on a new goroutine, because a handshake
+// leaves a large stack.
 func (t *Transport) carry(p *packets) {
 	t.peers.add(p)
 	if t.certs != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// peers decides which connection takes the datagrams for an address, and which ones end. Its methods may be called
-// concurrently.
+// peers decides which connection takes the datagrams for an address, and which ones end. Its
+// methods may be called concurrently.
 type peers struct {
 	most    int
 	node    *atomic.Pointer[tcplink.Node]
@@ -79,7 +79,8 @@ func (s *peers) setOpening(to netip.AddrPort, isOpening bool) {
 	s.opening[to] = isOpening
 }
 
-// hadHandshake reports whether the datagrams for an address wait for a handshake, or may have done so within a time.
+// hadHandshake reports whether the datagrams for an address wait for a handshake, or may have done
+// so within a time.
 func (s *peers) hadHandshake(to netip.AddrPort, within time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,8 +113,9 @@ func (s *peers) add(p *packets) {
 	}
 }
 
-// outlives reports whether a connection stays although there is a newer one. If both sides have dialled at the same
-// time, a mutual one stays, and of two such that of the lower address. Otherwise the other side has given up the older.
+// outlives reports whether a connection stays although there is a newer one. If both sides have
+// dialled at the same time, a mutual one stays, and of two such that of the lower address.
+// Otherwise the other side has given up the older.
 func outlives(old, next *packets) bool {
 	isTie := old.isDialled() != next.isDialled() && next.began.Sub(old.began) < openingTime &&
 		old.pass.Load().hasSameCertificates(next.pass.Load())
@@ -157,7 +159,8 @@ func (s *peers) remove(p *packets) (wasInUse bool) {
 	return wasInUse
 }
 
-// retireSome retires a part of the connections that match, so that their handshakes do not come at once.
+// retireSome retires a part of the connections that match, so that their handshakes do not come at
+// once.
 func (s *peers) retireSome(matches func(*packets) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,8 +176,9 @@ func (s *peers) retireSome(matches func(*packets) bool) {
 // renewalRetry is how long a connection keeps its certificate after an attempt to replace it.
 const renewalRetry = 4 * time.Second
 
-// renewSome dials replacements for a part of the outdated connections, which stay in use until those are open. One on
-// which only the other side sends is retired once that side has accepted our certificate on another. It returns those.
+// renewSome dials replacements for a part of the outdated connections, which stay in use until
+// those are open. One on which only the other side sends is retired once that side has accepted our
+// certificate on another. It returns those.
 func (s *peers) renewSome(isOutdated func(*packets) bool) (retired []*packets) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

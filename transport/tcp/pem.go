@@ -29,8 +29,8 @@ type pemFile struct {
 	hasDER bool
 }
 
-// readPEM reads a file, and returns the earlier result if the content is the same. Size and modification time would
-// not tell, because some tools preserve both.
+// readPEM reads a file, and returns the earlier result if the content is the same. Size and
+// modification time would not tell, because some tools preserve both.
 func readPEM(path string, earlier *pemFile) *pemFile {
 	text, err := readRegular(path)
 	switch {
@@ -56,14 +56,16 @@ func readRegular(path string) ([]byte, error) {
 // derName begins an attribute of a name in DER.
 const derName = "\x06\x03\x55\x04"
 
-// base64DER matches the first line of a certificate or CRL in base64, which cfssl prints without the lines of PEM.
+// base64DER matches the first line of a certificate or CRL in base64, which cfssl prints without
+// the lines of PEM.
 var base64DER = regexp.MustCompile(`(?m)(^|-----)\s*M[A-Za-z0-9+/]{63}`)
 
 // parsePEM finds the blocks of a file. They may be indented, or follow other text on their line.
 func parsePEM(path string, text []byte) *pemFile {
 	f := &pemFile{path: path, text: text}
 	const begin, end = "-----BEGIN ", "-----END "
-	// PEM is ASCII, so dropping the zero bytes also decodes UTF-16, which Windows PowerShell writes.
+	// PEM is ASCII, so dropping the zero bytes also decodes UTF-16, which Windows PowerShell
+	// writes.
 	plain := strings.NewReplacer("\x00", "", "\ufeff", "", "\u00a0", " ", "\r\n", "\n", "\r", "\n").Replace(string(text))
 	parts := strings.Split(plain, begin)
 	f.hasDER = bytes.Contains(text, []byte(derName)) || base64DER.MatchString(parts[0])
@@ -85,7 +87,8 @@ func (f *pemFile) ignoring(index int, why any) string {
 	return fmt.Sprintf("%s: block %d is ignored: %v", f.path, index+1, why)
 }
 
-// certificates returns the certificates that parse, and warnings about the others. It is an error if there is none.
+// certificates returns the certificates that parse, and warnings about the others. It is an error
+// if there is none.
 func (f *pemFile) certificates() (all []*x509.Certificate, warnings []string, err error) {
 	var unparsed error
 	for i, block := range f.blocks {
@@ -105,7 +108,8 @@ func (f *pemFile) certificates() (all []*x509.Certificate, warnings []string, er
 	return all, warnings, nil
 }
 
-// strayBlocks returns warnings about blocks that are neither certificates nor of a type that the file may also hold.
+// strayBlocks returns warnings about blocks that are neither certificates nor of a type that the
+// file may also hold.
 func (f *pemFile) strayBlocks(mayHaveKey, mayHaveCRLs bool) (warnings []string) {
 	if f.hasDER {
 		warnings = append(warnings, f.path+": a certificate or CRL without BEGIN and END lines or in DER format is ignored: convert it to PEM")
@@ -149,7 +153,8 @@ func isSigningKey(der []byte) bool {
 	return notRSA == nil || notEC == nil
 }
 
-// keyPair returns a certificate with its key, and warnings about the rest of its chain, which may be in any order.
+// keyPair returns a certificate with its key, and warnings about the rest of its chain, which may
+// be in any order.
 func keyPair(certFile, keyFile *pemFile) (pair tls.Certificate, warnings []string, err error) {
 	chain, warnings, noChain := certFile.certificates()
 	key, noKey := keyFile.key()

@@ -9,8 +9,9 @@ import (
 // maxPrevious bounds settings.previous.
 const maxPrevious = 3
 
-// newSettings returns the settings for a result of [Config.TLS]. They inherit the certificates of the old settings,
-// which may be nil, that still work. One of those stays in use if the new one does not work.
+// newSettings returns the settings for a result of [Config.TLS]. They inherit the certificates of
+// the old settings, which may be nil, that still work. One of those stays in use if the new one
+// does not work.
 func newSettings(cfg *tls.Config, own *tls.Certificate, old *settings) (s *settings, err error) {
 	s = &settings{cfg: cfg}
 	s.judged = s.now()
@@ -48,14 +49,15 @@ func newSettings(cfg *tls.Config, own *tls.Certificate, old *settings) (s *setti
 	return s, nil
 }
 
-// needsReview reports whether the verdict on one of our certificates may have changed, because its time has come or the
-// wall clock was set back.
+// needsReview reports whether the verdict on one of our certificates may have changed, because its
+// time has come or the wall clock was set back.
 func (s *settings) needsReview() bool {
 	now := s.now()
 	return now.After(s.review) || now.Before(s.judged)
 }
 
-// dropOne removes the oldest certificate whose successor has the same CA, or else the oldest of all.
+// dropOne removes the oldest certificate whose successor has the same CA, or else the oldest of
+// all.
 func dropOne(previous []*credential) []*credential {
 	for i := len(previous) - 1; i > 0; i-- {
 		if a, b := previous[i].leaf, previous[i-1].leaf; bytes.Equal(a.RawIssuer, b.RawIssuer) && bytes.Equal(a.AuthorityKeyId, b.AuthorityKeyId) {

@@ -25,7 +25,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// wantContact checks for some seconds that every datagram and every new stream gets through, in both directions.
+// wantContact checks for some seconds that every datagram and every new stream gets through, in
+// both directions.
 func wantContact(t *testing.T, a, b *end, seconds int) {
 	t.Helper()
 	for range seconds {
@@ -198,7 +199,8 @@ func TestRevokedMemberDoesNotReturnWithItsPreviousCertificate(t *testing.T) {
 	}
 }
 
-// A member that could keep such connections but open no others would refute its suspicions for hours.
+// A member that could keep such connections but open no others would refute its suspicions for
+// hours.
 func TestExpiryAlsoEndsTheConnectionsThatHaveAnEarlierCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, next, network := certtest.NewCA("old"), certtest.NewCA("next"), mem.NewNetwork()

@@ -36,7 +36,8 @@ var (
 	oidAuthorityKeyID    = asn1.ObjectIdentifier{2, 5, 29, 35}
 )
 
-// removeFromCRL is the reason with which a delta CRL says that a certificate has expired or is no longer on hold.
+// removeFromCRL is the reason with which a delta CRL says that a certificate has expired or is no
+// longer on hold.
 const removeFromCRL asn1.Enumerated = 8
 
 // parseCRL reads a list, and looks for its signer among some CAs.
@@ -102,9 +103,9 @@ func nameIn(der []byte) string {
 	return name.String()
 }
 
-// revokes reports whether the list revokes a certificate, whose issuer is nil if it is not at hand. If the signer of
-// the list is unknown too, the name and key ID stand in for the signature. That is safe, because only the operator can
-// supply a list.
+// revokes reports whether the list revokes a certificate, whose issuer is nil if it is not at hand.
+// If the signer of the list is unknown too, the name and key ID stand in for the signature. That is
+// safe, because only the operator can supply a list.
 func (l *crl) revokes(c, issuer *x509.Certificate) (ok bool) {
 	switch {
 	case !l.serials[c.SerialNumber.String()]:
@@ -118,7 +119,8 @@ func (l *crl) revokes(c, issuer *x509.Certificate) (ok bool) {
 	return ok && nameIn(c.RawIssuer) == l.issuer
 }
 
-// mayBeOf reports whether the list claims to be of the CA with a name and a key ID, which may be empty.
+// mayBeOf reports whether the list claims to be of the CA with a name and a key ID, which may be
+// empty.
 func (l *crl) mayBeOf(name string, keyID []byte) bool {
 	return l.issuer == name && (len(keyID) == 0 || len(l.issuerKeyID) == 0 || bytes.Equal(keyID, l.issuerKeyID))
 }
@@ -131,8 +133,9 @@ func (l *crl) hasIssuerOf(other *crl) bool {
 	return l.mayBeOf(other.issuer, other.issuerKeyID)
 }
 
-// replaces reports whether the list is a later edition of another list of the same CA. Only such a list may take a
-// revocation back. A delta CRL says nothing about the time before its base, so it never replaces a complete list.
+// replaces reports whether the list is a later edition of another list of the same CA. Only such a
+// list may take a revocation back. A delta CRL says nothing about the time before its base, so it
+// never replaces a complete list.
 func (l *crl) replaces(earlier *crl) bool {
 	isLater := l.thisUpdate.After(earlier.thisUpdate)
 	if l.number != nil && earlier.number != nil && l.number.Cmp(earlier.number) != 0 {
@@ -142,7 +145,8 @@ func (l *crl) replaces(earlier *crl) bool {
 	return isLater && isAsComplete && bytes.Equal(l.scope, earlier.scope)
 }
 
-// isCoveredBy reports whether some lists make this one needless, because they replace it or repeat all its entries.
+// isCoveredBy reports whether some lists make this one needless, because they replace it or repeat
+// all its entries.
 func (l *crl) isCoveredBy(lists []*crl) bool {
 	lists = slices.DeleteFunc(slices.Clone(lists), func(other *crl) bool { return !other.hasIssuerOf(l) })
 	if slices.ContainsFunc(lists, func(other *crl) bool { return other.replaces(l) }) {
@@ -156,7 +160,8 @@ func (l *crl) isCoveredBy(lists []*crl) bool {
 	return true
 }
 
-// lacksBase reports whether this is a delta CRL, and the complete list that it adds to is not among some lists.
+// lacksBase reports whether this is a delta CRL, and the complete list that it adds to is not among
+// some lists.
 func (l *crl) lacksBase(lists []*crl) bool {
 	return l.base != nil && !slices.ContainsFunc(lists, func(other *crl) bool {
 		return other.base == nil && other.number != nil && other.number.Cmp(l.base) >= 0 && bytes.Equal(other.scope, l.scope) && other.hasIssuerOf(l)

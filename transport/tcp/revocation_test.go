@@ -152,7 +152,8 @@ func TestRevokedCAIsRefusedInEveryLayout(t *testing.T) {
 		for layout := 8; layout < 64; layout++ {
 			inFile, inOwnChain := subset(layout>>3), subset(layout&7)
 			s := must(load(t, bare(append(certs(own), inOwnChain...)...), own.KeyPEM(), slices.Concat(bare(other), bare(inFile...), list), certtest.Peer))
-			// Only one layout hides the revoked CA: the file trusts its child, and the member has never seen its certificate.
+			// Only one layout hides the revoked CA: the file trusts its child, and the member has
+			// never seen its certificate.
 			isHidden := revoked == policy && slices.Contains(inFile, issuer) && !slices.Contains(slices.Concat(inFile, inOwnChain), policy)
 			hasWarning := strings.Contains(concern.Join(annexOf(s.cfg).concerns()), `a CRL cannot revoke "CN=policy"`)
 			verdict := s.examine(raw(stolen, issuer, policy, root))

@@ -14,14 +14,15 @@ import (
 	"time"
 )
 
-// A server is what a transport knows of the HTTP server whose port it shares. That tells nobody whether it has taken
-// our settings, or that its listener has ended. So the transport calls it.
+// A server is what a transport knows of the HTTP server whose port it shares. That tells nobody
+// whether it has taken our settings, or that its listener has ended. So the transport calls it.
 type server struct {
 	at       netip.AddrPort
 	protocol string              // of these calls; no other server has it
 	began    chan netip.AddrPort // has the address of a new listener
 
-	// offered has our certificate for each verified caller that the server has neither handed over nor closed yet.
+	// offered has our certificate for each verified caller that the server has neither handed over
+	// nor closed yet.
 	offered sync.Map // by endsOf
 
 	state      atomic.Int32
@@ -71,7 +72,8 @@ func (v *server) follow(s *http.Server, closed func(*tls.Conn)) {
 	}
 }
 
-// whyNotServing returns "" if the server serves members. It is no fault yet that it has not been called.
+// whyNotServing returns "" if the server serves members. It is no fault yet that it has not been
+// called.
 func (v *server) whyNotServing() (why string, isFault bool) {
 	switch state := v.state.Load(); {
 	case v.isShutDown.Load():
@@ -82,8 +84,8 @@ func (v *server) whyNotServing() (why string, isFault bool) {
 	return "", false
 }
 
-// watchServer calls the server whenever no member is connected to it. It tries the listeners first, because the
-// address for others may be one in front of a NAT.
+// watchServer calls the server whenever no member is connected to it. It tries the listeners first,
+// because the address for others may be one in front of a NAT.
 func (t *Transport) watchServer() {
 	v, listeners := t.server, []netip.AddrPort(nil)
 	for ticks := time.Tick(watchEvery); !v.isShutDown.Load(); {
@@ -118,7 +120,8 @@ func (t *Transport) isServedAt(at netip.AddrPort) bool {
 	return ok && secure.ConnectionState().NegotiatedProtocol == t.server.protocol
 }
 
-// forCheck returns the configuration for both sides of a call to our own server. No data follows the handshake.
+// forCheck returns the configuration for both sides of a call to our own server. No data follows
+// the handshake.
 func (s *settings) forCheck(protocol string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{protocol}, Certificates: []tls.Certificate{s.certificate},

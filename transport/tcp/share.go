@@ -13,18 +13,21 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// Share returns a transport on the port of an HTTPS server, which others reach at an address. It needs [Config.TLS].
-// Call it once, after the fields of the server are set and before it serves. A TLS listener of your own has to be made
-// from the server's TLSConfig after that. ServeTLS no longer fails for want of a certificate for other clients.
+// Share returns a transport on the port of an HTTPS server, which others reach at an address. It
+// needs [Config.TLS]. Call it once, after the fields of the server are set and before it serves. A
+// TLS listener of your own has to be made from the server's TLSConfig after that. ServeTLS no
+// longer fails for want of a certificate for other clients.
 //
-// Members are told from other clients by the protocol in their handshake. Only they are asked for a certificate, and
-// only they get that of the Config. HTTP/2 stays as it was. A proxy that ends TLS lets no member through.
+// Members are told from other clients by the protocol in their handshake. Only they are asked for a
+// certificate, and only they get that of the Config. HTTP/2 stays as it was. A proxy that ends TLS
+// lets no member through.
 //
-// The node is ready only while the server serves members. While none is connected, the transport calls the server every
-// 1.5 s to find that out.
+// The node is ready only while the server serves members. While none is connected, the transport
+// calls the server every 1.5 s to find that out.
 //
-// The server's ReadHeaderTimeout bounds the handshakes of callers, so set it. Let the node leave before Shutdown:
-// with the port closed, the others suspect it. Closing the transport does not affect the server.
+// The server's ReadHeaderTimeout bounds the handshakes of callers, so set it. Let the node leave
+// before Shutdown: with the port closed, the others suspect it. Closing the transport does not
+// affect the server.
 func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	switch {
 	case cfg.TLS == nil:
@@ -60,7 +63,8 @@ func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	return t, nil
 }
 
-// keepHTTP2 gives a server a TLSNextProto and a TLSConfig of its own. Each of them would turn HTTP/2 off.
+// keepHTTP2 gives a server a TLSNextProto and a TLSConfig of its own. Each of them would turn
+// HTTP/2 off.
 func keepHTTP2(s *http.Server) {
 	if s.TLSNextProto == nil {
 		if s.TLSNextProto = make(map[string]func(*http.Server, *tls.Conn, http.Handler)); s.Protocols == nil {
@@ -94,8 +98,8 @@ func (t *Transport) noteClosed(c *tls.Conn) {
 	}
 }
 
-// forSharedHandshake returns the configuration for a member that calls. A callback verifies it, because the server
-// keeps the errors of handshakes to itself.
+// forSharedHandshake returns the configuration for a member that calls. A callback verifies it,
+// because the server keeps the errors of handshakes to itself.
 func (t *Transport) forSharedHandshake(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if t.ctx.Err() != nil {
 		return nil, net.ErrClosed
@@ -139,7 +143,8 @@ func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler
 	<-c.closed
 }
 
-// endCallers ends the connections that the server has accepted, because its Shutdown waits for them.
+// endCallers ends the connections that the server has accepted, because its Shutdown waits for
+// them.
 func (t *Transport) endCallers() {
 	t.server.isShutDown.Store(true)
 	awaitDone(t.ctx, t.peers.retireAll(func(p *packets) bool { return !p.isDialled() }))
@@ -157,7 +162,8 @@ func (p sharedPort) LocalAddr() netip.AddrPort { return netip.AddrPort(p) }
 func (sharedPort) Accept() (net.Conn, error)   { return nil, net.ErrClosed }
 func (sharedPort) Close() error                { return nil }
 
-// Dial lets the system choose the source, because the address of the port may be one in front of a NAT.
+// Dial lets the system choose the source, because the address of the port may be one in front of a
+// NAT.
 func (sharedPort) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	return dialSystem(ctx, netip.AddrPort{}, to)
 }

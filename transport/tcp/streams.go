@@ -99,8 +99,8 @@ func (s *dialledStream) Write(b []byte) (int, error) {
 	return s.conn.Write(b)
 }
 
-// Close finishes the handshake of an unused stream in the background if ports are shared. An HTTP server would log
-// an error for it.
+// Close finishes the handshake of an unused stream in the background if ports are shared. An HTTP
+// server would log an error for it.
 func (s *dialledStream) Close() error {
 	if t := s.transport; t.server == nil || s.isUsed.Swap(true) || !t.workers.start(func() {
 		_ = s.open() // the port was open, and nobody wants to know more

@@ -1,5 +1,5 @@
-// Package tcp is a transport for networks without UDP, and for clusters that admit members by certificate. It
-// carries datagrams and streams over TCP, plain or with mutual TLS 1.3.
+// Package tcp is a transport for networks without UDP, and for clusters that admit members by
+// certificate. It carries datagrams and streams over TCP, plain or with mutual TLS 1.3.
 //
 //	certificates, err := tcp.Files("member.pem", "member.key", "ca.pem", "members.example.com")
 //	...
@@ -7,9 +7,10 @@
 //	...
 //	node, err := selkie.Start(ctx, selkie.Config{Transport: transport, Seeds: seeds})
 //
-// All members of a cluster need the same transport. Up to 40 members all connect to each other, and in a larger
-// cluster each talks to about 20. Beyond 48 peers, connections are closed after an idle minute. The node reports
-// what is wrong with certificates among its problems. A type that wraps a [Transport] has to embed it.
+// All members of a cluster need the same transport. Up to 40 members all connect to each other, and
+// in a larger cluster each talks to about 20. Beyond 48 peers, connections are closed after an idle
+// minute. The node reports what is wrong with certificates among its problems. A type that wraps a
+// [Transport] has to embed it.
 package tcp
 
 import (
@@ -31,21 +32,24 @@ import (
 
 // A Config has the settings of a [Transport].
 type Config struct {
-	// TLS returns our certificate and the rules for those of others, as the result of [Files] does. It is nil for
-	// plain TCP.
+	// TLS returns our certificate and the rules for those of others, as the result of [Files] does.
+	// It is nil for plain TCP.
 	//
-	// It is called for each connection, and every 1.5 s. When it returns another pointer, open connections are
-	// verified again, and those with an older certificate of ours are replaced. While that certificate is valid, it
-	// is offered to members that refuse the new one, and stays in use if we would refuse the new one ourselves.
+	// It is called for each connection, and every 1.5 s. When it returns another pointer, open
+	// connections are verified again, and those with an older certificate of ours are replaced.
+	// While that certificate is valid, it is offered to members that refuse the new one, and stays
+	// in use if we would refuse the new one ourselves.
 	//
-	// ServerName is the DNS name or URI that every member has, callers too; a wildcard does not stand for it. Without
-	// it, callers need no name, and the others the IP address that was dialled. A callback can take the place of
-	// all that: set InsecureSkipVerify and RequireAnyClientCert. Callbacks also get our own certificate, and those
-	// that an operator checks with 'selkie access'. Versions, protocols and resumption are set by the transport, and
+	// ServerName is the DNS name or URI that every member has, callers too; a wildcard does not
+	// stand for it. Without it, callers need no name, and the others the IP address that was
+	// dialled. A callback can take the place of all that: set InsecureSkipVerify and
+	// RequireAnyClientCert. Callbacks also get our own certificate, and those that an operator
+	// checks with 'selkie access'. Versions, protocols and resumption are set by the transport, and
 	// GetConfigForClient is not allowed.
 	TLS func() *tls.Config
-	// MaxConns is how many connections may carry datagrams, 2,048 by default. A member takes one with TLS, and
-	// two without or behind a proxy. Beyond that the least recently used one is closed, which is slow, and a problem of the node.
+	// MaxConns is how many connections may carry datagrams, 2,048 by default. A member takes one
+	// with TLS, and two without or behind a proxy. Beyond that the least recently used one is
+	// closed, which is slow, and a problem of the node.
 	MaxConns int
 }
 
@@ -81,8 +85,8 @@ type datagram struct {
 const (
 	// patience is how long data may wait to be acknowledged.
 	patience = 3 * time.Second
-	// openingTime is how long a connection may take to open. A handshake that is given up is made again, and then an
-	// overloaded machine never recovers.
+	// openingTime is how long a connection may take to open. A handshake that is given up is made
+	// again, and then an overloaded machine never recovers.
 	openingTime = 10 * time.Second
 	// maxHandshakes bounds Transport.handshakes. The listener bounds those of callers.
 	maxHandshakes = 32
@@ -115,8 +119,8 @@ func Listen(bind netip.AddrPort, cfg Config) (*Transport, error) {
 	return t, nil
 }
 
-// New returns a transport over other connections than those of the system, such as those of package mem. The
-// network has to limit how many callers there are. Closing the transport closes it.
+// New returns a transport over other connections than those of the system, such as those of package
+// mem. The network has to limit how many callers there are. Closing the transport closes it.
 func New(network Network, cfg Config) (*Transport, error) {
 	t, err := newTransport(network, cfg)
 	if err != nil {
@@ -157,8 +161,8 @@ func newTransport(network Network, cfg Config) (*Transport, error) {
 	return t, nil
 }
 
-// WriteTo queues a datagram of at most 65,535 bytes, and opens a connection if there is none. It returns an error if
-// too many wait for the address. One that has waited for a second is dropped.
+// WriteTo queues a datagram of at most 65,535 bytes, and opens a connection if there is none. It
+// returns an error if too many wait for the address. One that has waited for a second is dropped.
 func (t *Transport) WriteTo(b []byte, to netip.AddrPort) error {
 	switch {
 	case t.ctx.Err() != nil:
@@ -171,8 +175,8 @@ func (t *Transport) WriteTo(b []byte, to netip.AddrPort) error {
 	return t.peers.send(b, unmap(to))
 }
 
-// ReadFrom waits for a datagram, and cuts it to the length of b. The source is the address that we dialled, or the
-// one that a caller has named. The only error is [net.ErrClosed].
+// ReadFrom waits for a datagram, and cuts it to the length of b. The source is the address that we
+// dialled, or the one that a caller has named. The only error is [net.ErrClosed].
 func (t *Transport) ReadFrom(b []byte) (n int, from netip.AddrPort, err error) {
 	select {
 	case d := <-t.received:
@@ -182,8 +186,8 @@ func (t *Transport) ReadFrom(b []byte) (n int, from netip.AddrPort, err error) {
 	}
 }
 
-// Dial opens a stream. It returns when TCP has connected, also to a paused process. The handshake comes with the
-// first read or write, and so do its errors.
+// Dial opens a stream. It returns when TCP has connected, also to a paused process. The handshake
+// comes with the first read or write, and so do its errors.
 func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	c, err := t.dial(ctx, unmap(to))
 	if err != nil {
@@ -205,7 +209,8 @@ func (t *Transport) Accept() (net.Conn, error) {
 // LocalAddr returns the address of the port.
 func (t *Transport) LocalAddr() netip.AddrPort { return t.network.LocalAddr() }
 
-// Prefer sets which callers keep their place if too many have not been verified yet. A node calls it.
+// Prefer sets which callers keep their place if too many have not been verified yet. A node calls
+// it.
 func (t *Transport) Prefer(preferred func(netip.Addr) bool) {
 	if p, ok := t.network.(port); ok {
 		p.Prefer(preferred)
@@ -219,8 +224,8 @@ func (t *Transport) kind() tcplink.Kind {
 	return tcplink.TLS
 }
 
-// Close writes the datagrams that wait, for a tenth of a second at most, and closes the port and all connections.
-// Closing again does nothing.
+// Close writes the datagrams that wait, for a tenth of a second at most, and closes the port and
+// all connections. Closing again does nothing.
 func (t *Transport) Close() error { return t.close() }
 
 func (t *Transport) end() error {

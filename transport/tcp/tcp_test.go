@@ -89,7 +89,8 @@ func (n readingAhead) Accept() (net.Conn, error) {
 	return buffered{c, bufio.NewReader(c)}, nil
 }
 
-// reaches sends a datagram, and fails unless it is the next one to arrive. A busy machine may need several.
+// reaches sends a datagram, and fails unless it is the next one to arrive. A busy machine may need
+// several.
 func (e *end) reaches(t *testing.T, to *end, data []byte) {
 	t.Helper()
 	for range 20 {

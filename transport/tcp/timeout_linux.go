@@ -9,8 +9,9 @@ import (
 // userTimeout is TCP_USER_TIMEOUT, which package syscall lacks.
 const userTimeout = 0x12
 
-// limitUnacknowledged has the system end a connection whose data is not acknowledged in time, and reports whether it
-// will. It would repeat the data ever more rarely, and the end of a partition would go unnoticed.
+// limitUnacknowledged has the system end a connection whose data is not acknowledged in time, and
+// reports whether it will. It would repeat the data ever more rarely, and the end of a partition
+// would go unnoticed.
 func limitUnacknowledged(socket *net.TCPConn, limit time.Duration) (ok bool) {
 	if socket == nil {
 		return false

@@ -7,5 +7,6 @@ import (
 	"time"
 )
 
-// limitUnacknowledged reports that the system does not end a connection whose data is not acknowledged.
+// limitUnacknowledged reports that the system does not end a connection whose data is not
+// acknowledged.
 func limitUnacknowledged(*net.TCPConn, time.Duration) bool { return false }

@@ -46,9 +46,9 @@ func summarize(cas []*x509.Certificate, lists, kept []*crl) tcplink.Trust {
 
 func digest(data []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(data)) }
 
-// examine says whether these settings would admit the holder of a certificate, which is followed by its chain. For a
-// CA it says whether they would admit anything that the CA has issued. The holder could also present the CAs that we
-// or our peers present, so those count as a part of the chain.
+// examine says whether these settings would admit the holder of a certificate, which is followed by
+// its chain. For a CA it says whether they would admit anything that the CA has issued. The holder
+// could also present the CAs that we or our peers present, so those count as a part of the chain.
 func (s *settings) examine(der []byte, ofPeers ...*x509.Certificate) tcplink.Verdict {
 	chain, err := x509.ParseCertificates(der)
 	if err != nil || len(chain) == 0 {
@@ -84,8 +84,9 @@ func (s *settings) examine(der []byte, ofPeers ...*x509.Certificate) tcplink.Ver
 	return tcplink.Verdict{IsRefused: true, Reason: refusalReasons[causeOf(err)]}
 }
 
-// orphan returns a trusted CA that may lie below the first of a chain, because the line of known CAs above it ends
-// before it reaches a root or the issuer of that first one. It returns nil if there is none.
+// orphan returns a trusted CA that may lie below the first of a chain, because the line of known
+// CAs above it ends before it reaches a root or the issuer of that first one. It returns nil if
+// there is none.
 func (a authorities) orphan(chain []*x509.Certificate) *x509.Certificate {
 	known := slices.Concat(a.known, chain)
 	isHighEnough := func(c *x509.Certificate) bool {
@@ -109,8 +110,8 @@ var refusalReasons = [numCauses]string{
 	revoked:    "it is revoked",
 }
 
-// verifyCA returns an error unless the first CA of a chain is trusted and not revoked, or another CA is that has its
-// key or lies below it.
+// verifyCA returns an error unless the first CA of a chain is trusted and not revoked, or another
+// CA is that has its key or lies below it.
 func (s *settings) verifyCA(chain []*x509.Certificate) error {
 	trusted := annexOf(s.cfg).authorities
 	known := slices.Concat(trusted.known, chain[1:])
@@ -132,7 +133,8 @@ func (s *settings) verifyCA(chain []*x509.Certificate) error {
 	return verify(chain[0])
 }
 
-// presentedCAs returns the CAs that the other sides of some connections have sent with their certificates.
+// presentedCAs returns the CAs that the other sides of some connections have sent with their
+// certificates.
 func presentedCAs(conns []*packets) (cas []*x509.Certificate) {
 	const most = 64 // a verification tries only so many signatures anyway
 	for _, p := range conns {

@@ -56,8 +56,8 @@ func ownCertificate(cfg *tls.Config) (own *tls.Certificate, err error) {
 	return own, err
 }
 
-// limitOf returns the certificate with which a verified connection expires. If a callback has verified it, that is
-// one of those that were presented.
+// limitOf returns the certificate with which a verified connection expires. If a callback has
+// verified it, that is one of those that were presented.
 func (s *settings) limitOf(state tls.ConnectionState) *x509.Certificate {
 	var limits []*x509.Certificate
 	for _, chain := range state.VerifiedChains {
@@ -97,15 +97,16 @@ func (s *settings) forHandshake(own *credential, protocols ...string) *tls.Confi
 	}
 	cfg.Certificates = []tls.Certificate{own.certificate}
 	cfg.GetCertificate = nil
-	// Package tls would send none if the other side names other CAs, and that side could not say what is wrong.
+	// Package tls would send none if the other side names other CAs, and that side could not say
+	// what is wrong.
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own.certificate, nil }
 	return cfg
 }
 
 var errNoCertificate = errors.New("no certificate")
 
-// verify verifies the other side of a connection at any time, and sets its chains. The address has a port if we have
-// dialled it.
+// verify verifies the other side of a connection at any time, and sets its chains. The address has
+// a port if we have dialled it.
 func (s *settings) verify(state *tls.ConnectionState, remote netip.AddrPort) (err error) {
 	cfg, chain := s.cfg, state.PeerCertificates
 	if len(chain) == 0 {
@@ -140,7 +141,8 @@ func (s *settings) checkChains(chains [][]*x509.Certificate) (err error) {
 	return err
 }
 
-// checkFIPS applies the rule that package tls has in FIPS 140 mode for the chains that it builds itself.
+// checkFIPS applies the rule that package tls has in FIPS 140 mode for the chains that it builds
+// itself.
 func checkFIPS(chain []*x509.Certificate) error {
 	if fips140.Enabled() && slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return !isFIPSKey(c.PublicKey) }) {
 		return fmt.Errorf("its chain has a key that is %w in FIPS 140 mode", errUnsupportedKey)
@@ -221,12 +223,14 @@ type pass struct {
 	limit  *x509.Certificate // of the other side, see [settings.limitOf]
 }
 
-// hasSameCertificates reports whether neither side has renewed between two connections. Plain TCP has no passes.
+// hasSameCertificates reports whether neither side has renewed between two connections. Plain TCP
+// has no passes.
 func (p *pass) hasSameCertificates(o *pass) bool {
 	return p == nil || p.own.equals(o.own) && p.theirs.Equal(o.theirs)
 }
 
-// stillAdmits reports whether a connection may stay open. It verifies it again if anything has changed.
+// stillAdmits reports whether a connection may stay open. It verifies it again if anything has
+// changed.
 func (s *settings) stillAdmits(c *conn) bool {
 	p, now := c.pass.Load(), s.now()
 	switch {

@@ -4,11 +4,13 @@ import (
 	"time"
 )
 
-// watchEvery is how often open connections are compared with the clock, the certificates and our address.
+// watchEvery is how often open connections are compared with the clock, the certificates and our
+// address.
 const watchEvery = 1500 * time.Millisecond
 
-// watch closes the connections that are idle or would not be admitted any more, and replaces those that have outdated facts about
-// us. It reports no fault: the member may have a newer certificate, and the next handshake shows that.
+// watch closes the connections that are idle or would not be admitted any more, and replaces those
+// that have outdated facts about us. It reports no fault: the member may have a newer certificate,
+// and the next handshake shows that.
 func (t *Transport) watch() {
 	for ticks := time.Tick(watchEvery); ; {
 		select {

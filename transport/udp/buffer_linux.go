@@ -5,9 +5,10 @@ import (
 	"unsafe"
 )
 
-// sendBuffer returns a function that tells how many bytes of the send buffer are in use, and its size. Both
-// include the memory that the system needs for a datagram besides its payload. They are 0 if the system does
-// not tell. One goroutine at a time calls the function, which allocates nothing.
+// sendBuffer returns a function that tells how many bytes of the send buffer are in use, and its
+// size. Both include the memory that the system needs for a datagram besides its payload. They are
+// 0 if the system does not tell. One goroutine at a time calls the function, which allocates
+// nothing.
 func sendBuffer(raw syscall.RawConn) func() (used, size int) {
 	var used, size int
 	ask := func(fd uintptr) {

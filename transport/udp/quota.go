@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// A sendQuota keeps silent hosts from filling the send buffer. Linux holds a datagram there while it asks for
-// the hardware address of the receiver, so a few dead machines of the subnet could take all of it.
+// A sendQuota keeps silent hosts from filling the send buffer. Linux holds a datagram there while
+// it asks for the hardware address of the receiver, so a few dead machines of the subnet could take
+// all of it.
 //
-// A host that was heard lately is not limited. The others get fewer datagrams the fuller the buffer is.
-// All hosts are recorded only while it is short. The methods may be called concurrently.
+// A host that was heard lately is not limited. The others get fewer datagrams the fuller the buffer
+// is. All hosts are recorded only while it is short. The methods may be called concurrently.
 type sendQuota struct {
 	measure func() (used, size int) // of the send buffer; zeros if unknown
 
@@ -39,8 +40,8 @@ const (
 	maxHosts = 4096
 )
 
-// allowance returns how many datagrams a silent host gets in a round, if more than a quarter of the buffer is
-// in use. The last quarter is for hosts that were heard.
+// allowance returns how many datagrams a silent host gets in a round, if more than a quarter of the
+// buffer is in use. The last quarter is for hosts that were heard.
 func allowance(used, size int) int {
 	switch {
 	case used < size/2:
@@ -107,8 +108,8 @@ func (r *sendQuota) record(ip netip.Addr, h host) {
 	r.hosts[ip] = h
 }
 
-// A recent remembers the hosts that were heard last, without a lock. A host may displace another one.
-// Each place has 32 bits of the hash of an address, and below them the time in milliseconds.
+// A recent remembers the hosts that were heard last, without a lock. A host may displace another
+// one. Each place has 32 bits of the hash of an address, and below them the time in milliseconds.
 type recent [128]atomic.Uint64
 
 var recentSeed = maphash.MakeSeed()
@@ -118,7 +119,8 @@ func (r *recent) place(ip netip.Addr) (_ *atomic.Uint64, mark uint64) {
 	return &r[hash%uint64(len(r))], hash >> 32
 }
 
-// recentStart is the origin of the times in a recent. Differences from it follow the monotonic clock.
+// recentStart is the origin of the times in a recent. Differences from it follow the monotonic
+// clock.
 var recentStart = time.Now()
 
 func millisecondsAt(now time.Time) uint32 { return uint32(now.Sub(recentStart).Milliseconds()) }

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A writer hands datagrams to the system. The sockets of package net have no call here that only tries, so
-// it waits a moment for room in the send buffer. One goroutine at a time uses it.
+// A writer hands datagrams to the system. The sockets of package net have no call here that only
+// tries, so it waits a moment for room in the send buffer. One goroutine at a time uses it.
 type writer struct {
 	socket packetWriter
 	full   time.Time // when it last waited in vain
@@ -26,8 +26,9 @@ type packetWriter interface {
 
 const (
 	longestWait = 10 * time.Millisecond
-	// tries is how many attempts share that time. If the thread is delayed, a deadline can pass before
-	// the system has seen the datagram, so a single timeout does not prove that the buffer is full.
+	// tries is how many attempts share that time. If the thread is delayed, a deadline can pass
+	// before the system has seen the datagram, so a single timeout does not prove that the buffer
+	// is full.
 	tries = 2
 	// fullRest is how long datagrams are dropped after a wait, so that waits do not add up.
 	fullRest = 100 * time.Millisecond

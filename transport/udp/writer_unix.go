@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// A writer hands datagrams to the system. It tries once, where package net would wait for room in the send
-// buffer. One goroutine at a time uses it.
+// A writer hands datagrams to the system. It tries once, where package net would wait for room in
+// the send buffer. One goroutine at a time uses it.
 type writer struct {
 	raw   syscall.RawConn
 	is4   bool              // the family of the socket

@@ -1,4 +1,5 @@
-// This program founds a group of one voter with a released module, and asks for its status. .ci/release runs it.
+// This program founds a group of one voter with a released module, and asks for its status.
+// .ci/release runs it.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// This program serves the admin API and the metrics of a released library, and reads both. Its argument is
-// the version that it expects. .ci/release runs it.
+// This program serves the admin API and the metrics of a released library, and reads both. Its
+// argument is the version that it expects. .ci/release runs it.
 package main
 
 import (

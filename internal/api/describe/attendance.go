@@ -29,7 +29,8 @@ func AttendanceOf(members []selkie.Member) (a Attendance) {
 // Missing returns the number of members that are suspect or down.
 func (a Attendance) Missing() int { return a.Suspect + a.Down }
 
-// MayBeCutOff reports whether at least half of the members are missing, if the member counts itself.
+// MayBeCutOff reports whether at least half of the members are missing, if the member counts
+// itself.
 func (a Attendance) MayBeCutOff() bool { return a.Missing() > a.Alive }
 
 // ReachesNobody reports whether there are other members, and all of them are missing.

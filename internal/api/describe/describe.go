@@ -1,5 +1,5 @@
-// Package describe turns the values of a node into those of the admin API and of package explain. The
-// server and the commands both use it.
+// Package describe turns the values of a node into those of the admin API and of package explain.
+// The server and the commands both use it.
 package describe
 
 import (

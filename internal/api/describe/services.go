@@ -18,8 +18,9 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// Services returns the offers of the members that are active, down or restarting, sorted by name and address. A member that has
-// moved counts at its new address. meant are the services that this member should offer, which are listed even if unannounced.
+// Services returns the offers of the members that are active, down or restarting, sorted by name
+// and address. A member that has moved counts at its new address. meant are the services that this
+// member should offer, which are listed even if unannounced.
 func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.Service {
 	all := []client.Service{}
 	var services []selkie.Service
@@ -77,7 +78,8 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 }
 
 // Resolved marks offers as stale, silent or avoided according to a node's endpoints in sets, which
-// may be a moment newer. It leaves a service's offers unchanged if sets has no entry for that service.
+// may be a moment newer. It leaves a service's offers unchanged if sets has no entry for that
+// service.
 func Resolved(node *selkie.Node, offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
 	type place struct {
 		service      string
@@ -119,8 +121,8 @@ const (
 	standby    = servicetag.StandbyPrefix + "another member holds its lease"
 )
 
-// whyLeftOut says why an offer is missing from a set. It is empty if the offer's own reason explains
-// that, or if the offer has only changed meanwhile.
+// whyLeftOut says why an offer is missing from a set. It is empty if the offer's own reason
+// explains that, or if the offer has only changed meanwhile.
 func whyLeftOut(o client.Service, fence catalog.Fence, set selkie.EndpointSet) string {
 	switch admission := fence.Judge(o.MemberAddr, o.Token); {
 	case admission == catalog.Superseded:
@@ -146,7 +148,8 @@ func WithoutReplaced(offers []client.Service) []client.Service {
 	return slices.DeleteFunc(offers, func(o client.Service) bool { return o.Reason == superseded && hasHolder[o.Name] })
 }
 
-// unannounced returns the services in meant that a member has no tag for, each with a failure that says so.
+// unannounced returns the services in meant that a member has no tag for, each with a failure that
+// says so.
 func unannounced(m selkie.Member, announced, meant []selkie.Service) (missing []selkie.Service) {
 	for _, s := range meant {
 		s.Addr, _, _ = servicetag.Parse(s.Name, servicetag.Format(s.Addr, ""), m.Addr().Addr())
@@ -164,7 +167,8 @@ func Zone(m selkie.Member) string {
 	return zone
 }
 
-// Unusable returns the unescaped reason why a service of a member that has not left is not [selkie.Member.Usable], or "".
+// Unusable returns the unescaped reason why a service of a member that has not left is not
+// [selkie.Member.Usable], or "".
 func Unusable(m selkie.Member, s selkie.Service) string {
 	switch drain := Drain(m); {
 	case IsRestarting(m):
@@ -182,7 +186,8 @@ func Unusable(m selkie.Member, s selkie.Service) string {
 	}
 }
 
-// Restarts is the result of [Unusable] for a service that was usable when its agent left for a restart.
+// Restarts is the result of [Unusable] for a service that was usable when its agent left for a
+// restart.
 const Restarts = "its agent is restarting"
 
 // HasLeftForRestart reports whether an agent has ended with the intention to come back.
@@ -194,9 +199,9 @@ func IsRestarting(m selkie.Member) bool { return insight.FactsOf(m).IsRestarting
 // IsEndpoint reports whether callers are sent to an offer that an agent has listed.
 func IsEndpoint(o client.Service) bool { return (o.Usable && !o.Avoided) || o.Stale }
 
-// Offer converts a service instance of m to an [explain.Offer]. o.Reason begins with the failure that m announced, in
-// which markers from package servicetag identify drained, standby, unchecked and expired instances.
-// zone is the [Zone] of m.
+// Offer converts a service instance of m to an [explain.Offer]. o.Reason begins with the failure
+// that m announced, in which markers from package servicetag identify drained, standby, unchecked
+// and expired instances. zone is the [Zone] of m.
 func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
 	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)

@@ -24,11 +24,12 @@ func ResolveNow(node Resolver, name string) (selkie.EndpointSet, error) {
 	return node.Resolve(ctx, name)
 }
 
-// IsLastKnown reports whether an endpoint is stale because the node may be cut off, and not because its agent restarts.
+// IsLastKnown reports whether an endpoint is stale because the node may be cut off, and not because
+// its agent restarts.
 func IsLastKnown(e selkie.Endpoint) bool { return e.Stale && !IsRestarting(e.Member()) }
 
-// StaleProblems returns the problem [selkie.ProblemStale] if a node answers with last known endpoints. It waits for the
-// node only if a member with services is absent.
+// StaleProblems returns the problem [selkie.ProblemStale] if a node answers with last known
+// endpoints. It waits for the node only if a member with services is absent.
 func StaleProblems(node *selkie.Node) []client.Problem {
 	absent := make(map[string]bool)
 	for m := range node.Members() {

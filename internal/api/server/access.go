@@ -24,7 +24,8 @@ const (
 	accessAtOnce         = 128 // This many members are asked at the same time.
 )
 
-// getAccess compares the encryption keys and certificates that the members accept, without testing a particular one.
+// getAccess compares the encryption keys and certificates that the members accept, without testing
+// a particular one.
 func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
 	for range parametersOf(r) {
 		refuseInvalid(w, errors.New("there are no parameters: send a question about a key or a certificate with POST"))
@@ -34,7 +35,8 @@ func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
 	Reply(w, report, err)
 }
 
-// postAccess asks all members which encryption keys and certificates they accept, and compares the answers.
+// postAccess asks all members which encryption keys and certificates they accept, and compares the
+// answers.
 func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, error) {
 	evidence := access.Evidence{Expected: req.Members, HasCertificate: req.RefusesCertificate != ""}
 	if req.RefusesKey != "" {

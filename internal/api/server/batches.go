@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
-// serveBatches answers with a stream that a client can mirror: a snapshot of a map, and then its changes. Only a member
-// that is ready and has found its cluster can vouch for a snapshot.
+// serveBatches answers with a stream that a client can mirror: a snapshot of a map, and then its
+// changes. Only a member that is ready and has found its cluster can vouch for a snapshot.
 func (s *Server) serveBatches(w http.ResponseWriter, r *http.Request, m watchable) {
 	report := s.bestReport(r)
 	if unknown := cmp.Or(s.node.Ready(), report.Why); unknown != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// This file lists the services for Prometheus and Traefik. After an error, both programs keep the list that they have.
+// This file lists the services for Prometheus and Traefik. After an error, both programs keep the
+// list that they have.
 
 // The metrics token may also read these paths.
 const (
@@ -29,7 +30,8 @@ type targetGroup struct {
 
 var notInLabelName = regexp.MustCompile(`\W`)
 
-// getPrometheusTargets lists the instances that are not usable too, so that an alert on up == 0 can fire.
+// getPrometheusTargets lists the instances that are not usable too, so that an alert on up == 0 can
+// fire.
 func (s *Server) getPrometheusTargets(w http.ResponseWriter, r *http.Request) {
 	offers, err := s.awaitServices(r, serviceQuery{all: true})
 	if err != nil {
@@ -66,8 +68,8 @@ func tagLabels(m selkie.Member) map[string]string {
 	return labels
 }
 
-// A traefikService is a service of Traefik's HTTP provider. Traefik rejects empty lists and objects, and would then keep
-// its previous servers.
+// A traefikService is a service of Traefik's HTTP provider. Traefik rejects empty lists and
+// objects, and would then keep its previous servers.
 type traefikService struct {
 	LoadBalancer struct {
 		PassHostHeader bool                `json:"passHostHeader"`

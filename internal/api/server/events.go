@@ -14,16 +14,18 @@ import (
 // keepAlive is how often a stream without events sends a comment.
 const keepAlive = 30 * time.Second
 
-// getEvents streams events to a client, beginning after the one in Last-Event-ID. If some of them are no
-// longer available, a snapshot follows the available ones.
+// getEvents streams events to a client, beginning after the one in Last-Event-ID. If some of them
+// are no longer available, a snapshot follows the available ones.
 func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
 	s.serveStream(w, "text/event-stream", func(out stream) { s.sendEvents(out, r) })
 }
 
-// joinPoll is how often a stream that began with an incomplete snapshot looks whether the member has joined.
+// joinPoll is how often a stream that began with an incomplete snapshot looks whether the member
+// has joined.
 const joinPoll = 100 * time.Millisecond
 
-// incompleteSuffix marks the event ids before a complete snapshot, so that a client that resumes still gets the snapshot.
+// incompleteSuffix marks the event ids before a complete snapshot, so that a client that resumes
+// still gets the snapshot.
 const incompleteSuffix = "-incomplete"
 
 // An eventCursor is a client's position in the event stream.
@@ -104,8 +106,8 @@ func (s *Server) sendSnapshot(w io.Writer) (eventCursor, error) {
 	return at, s.sendEvent(w, at, snapshot.Kind.String(), data)
 }
 
-// isLogComplete reports whether the event log has caught up with a node that knows its cluster. It stays true, because
-// later changes have events.
+// isLogComplete reports whether the event log has caught up with a node that knows its cluster. It
+// stays true, because later changes have events.
 func (s *Server) isLogComplete() bool {
 	if !s.hasCompleteLog.Load() && s.node.KnowsCluster() == nil && s.events.hasAll(s.node.Members()) {
 		s.hasCompleteLog.Store(true)

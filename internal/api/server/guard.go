@@ -42,22 +42,23 @@ func withoutEmpty(tokens ...string) *[]string {
 	return new(slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return token == "" }))
 }
 
-// SetTokens replaces [Config.Token] with a list, any of which is accepted. Empty tokens are ignored. Like SetReloadTokens and
-// SetMetricsTokens, it ends the running requests whose tokens are no longer accepted. Any goroutine may call it.
+// SetTokens replaces [Config.Token] with a list, any of which is accepted. Empty tokens are
+// ignored. Like SetReloadTokens and SetMetricsTokens, it ends the running requests whose tokens are
+// no longer accepted. Any goroutine may call it.
 func (s *Server) SetTokens(accepted ...string) {
 	s.guard.tokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
 }
 
-// SetReloadTokens sets the tokens that are accepted for POST /-/reload and for nothing else. Empty ones match no
-// request. Any goroutine may call it.
+// SetReloadTokens sets the tokens that are accepted for POST /-/reload and for nothing else. Empty
+// ones match no request. Any goroutine may call it.
 func (s *Server) SetReloadTokens(accepted ...string) {
 	s.guard.reloadTokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
 }
 
-// SetMetricsTokens sets the tokens that are accepted only for GET /metrics and /discovery. Empty ones match no
-// request. Any goroutine may call it.
+// SetMetricsTokens sets the tokens that are accepted only for GET /metrics and /discovery. Empty
+// ones match no request. Any goroutine may call it.
 func (s *Server) SetMetricsTokens(accepted ...string) {
 	s.guard.metricsTokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
@@ -65,7 +66,8 @@ func (s *Server) SetMetricsTokens(accepted ...string) {
 
 type trustedKey struct{}
 
-// Trusted returns a handler that requires no token, for a listener that only the owner of the process can reach.
+// Trusted returns a handler that requires no token, for a listener that only the owner of the
+// process can reach.
 func (s *Server) Trusted() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), trustedKey{}, true)))
@@ -75,8 +77,8 @@ func (s *Server) Trusted() http.Handler {
 // IsTrusted reports whether a request came through [Server.Trusted].
 func IsTrusted(r *http.Request) bool { return r.Context().Value(trustedKey{}) != nil }
 
-// Accepts reports whether the token of a request is accepted at this moment. The server checks each request on
-// arrival, so a handler needs this only if the token may have been revoked since.
+// Accepts reports whether the token of a request is accepted at this moment. The server checks each
+// request on arrival, so a handler needs this only if the token may have been revoked since.
 func (s *Server) Accepts(r *http.Request) bool { return s.guard.accepts(r) }
 
 // RefuseToken answers a request whose token is not accepted.
@@ -85,8 +87,9 @@ func RefuseToken(w http.ResponseWriter) {
 	Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
 }
 
-// hasAnyToken reports whether a request has one of the accepted tokens. The scheme may be in any letter case, see RFC
-// 9110, 11.1. A client may also send invisible characters copied from a token file.
+// hasAnyToken reports whether a request has one of the accepted tokens. The scheme may be in any
+// letter case, see RFC 9110, 11.1. A client may also send invisible characters copied from a token
+// file.
 func hasAnyToken(r *http.Request, accepted []string) bool {
 	shown, _ := input.CutKeyword(r.Header.Get("Authorization"), "Bearer ")
 	return slices.ContainsFunc(accepted, func(token string) bool {
@@ -110,7 +113,8 @@ func newGuard(cfg Config) *guard {
 	return g
 }
 
-// protect keeps other sites' pages from sending requests that change something, and from framing or loading answers.
+// protect keeps other sites' pages from sending requests that change something, and from framing or
+// loading answers.
 func (g *guard) protect(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()
@@ -179,8 +183,9 @@ func (g *guard) accepts(r *http.Request) bool {
 		(isScrape && hasAnyToken(r, *g.metricsTokens.Load()))
 }
 
-// refresh gives the program a chance to reload its tokens when a request has an unknown one. Only a limited number of
-// requests wait for that, so that clients with wrong tokens cannot occupy all connections.
+// refresh gives the program a chance to reload its tokens when a request has an unknown one. Only a
+// limited number of requests wait for that, so that clients with wrong tokens cannot occupy all
+// connections.
 func (g *guard) refresh(r *http.Request) {
 	if g.refreshTokens == nil || r.Header.Get("Authorization") == "" {
 		return
@@ -200,15 +205,16 @@ func (g *guard) hasToken(r *http.Request) bool {
 // mayRead reports whether admit would let a request pass.
 func (g *guard) mayRead(r *http.Request) bool { return g.hasToken(r) && g.checkSite(r) == nil }
 
-// isOpen reports whether only the host and origin checks prevent cross-site reads. That is so if no token is required
-// and the request did not come through a unix socket, which a web page cannot reach.
+// isOpen reports whether only the host and origin checks prevent cross-site reads. That is so if no
+// token is required and the request did not come through a unix socket, which a web page cannot
+// reach.
 func (g *guard) isOpen(r *http.Request) bool {
 	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
 	return len(*g.tokens.Load()) == 0 && !isSocket
 }
 
-// checkSite returns an error if a page of another site may have sent a request to a server without a token. That
-// includes a GET: the program may allow other origins to read all of its routes.
+// checkSite returns an error if a page of another site may have sent a request to a server without
+// a token. That includes a GET: the program may allow other origins to read all of its routes.
 func (g *guard) checkSite(r *http.Request) error {
 	if !g.isOpen(r) {
 		return nil
@@ -218,8 +224,9 @@ func (g *guard) checkSite(r *http.Request) error {
 	return cmp.Or(g.checkHost(r), g.origins.Check(&unsafe))
 }
 
-// checkHost prevents DNS rebinding, where a site points its own name at our address, and so becomes our
-// origin. That cannot happen to an IP address, to localhost, or to a name for which we have a certificate.
+// checkHost prevents DNS rebinding, where a site points its own name at our address, and so becomes
+// our origin. That cannot happen to an IP address, to localhost, or to a name for which we have a
+// certificate.
 func (g *guard) checkHost(r *http.Request) error {
 	name := hostName(r.Host)
 	_, err := netip.ParseAddr(name)

@@ -57,7 +57,8 @@ func (s *Server) newInventory(members []selkie.Member, meant []selkie.Service) *
 	return inv
 }
 
-// selected returns the offers that NAME or LABEL.NAME selects, not yet marked by [describe.Resolved].
+// selected returns the offers that NAME or LABEL.NAME selects, not yet marked by
+// [describe.Resolved].
 func (inv *inventory) selected(name string) []client.Service {
 	service := servicetag.ServiceOf(name)
 	offers := []client.Service{}

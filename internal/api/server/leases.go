@@ -15,8 +15,8 @@ const (
 	leaseMaxAge   = 5 * time.Second        // After that, it may show an earlier answer of up to this age.
 )
 
-// A leaseView caches the voters' answer, so that an overview does not wait for a missing majority. All overviews share one
-// request at a time. The zero value is ready to use.
+// A leaseView caches the voters' answer, so that an overview does not wait for a missing majority.
+// All overviews share one request at a time. The zero value is ready to use.
 type leaseView struct {
 	mu       sync.Mutex
 	pending  chan struct{} // The channel is closed when the running request ends, and is nil between requests.

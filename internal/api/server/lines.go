@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
-// IsWatch reports whether a request asks for a stream. If that parameter is malformed, it refuses the request instead.
+// IsWatch reports whether a request asks for a stream. If that parameter is malformed, it refuses
+// the request instead.
 func IsWatch(w http.ResponseWriter, r *http.Request) (isWatch, isValid bool) {
 	isWatch, err := isOn(r.URL.Query(), "watch")
 	if err != nil {
@@ -32,8 +33,8 @@ func ServeLines[T any](s *Server, w http.ResponseWriter, r *http.Request, watch 
 	})
 }
 
-// sendEach calls send with each value of a sequence, until the sequence ends or a write fails. In between it sends empty lines,
-// which show that the stream is alive.
+// sendEach calls send with each value of a sequence, until the sequence ends or a write fails. In
+// between it sends empty lines, which show that the stream is alive.
 func sendEach[T any](ctx context.Context, out stream, watch func(context.Context) iter.Seq[T], send func(T) error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup

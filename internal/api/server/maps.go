@@ -17,8 +17,8 @@ import (
 	"github.com/selkie-go/selkie/internal/insight"
 )
 
-// withMapNames refuses a path in which the name of a map is missing or not escaped. An [http.ServeMux] would
-// redirect it to another route, or answer without a reason.
+// withMapNames refuses a path in which the name of a map is missing or not escaped. An
+// [http.ServeMux] would redirect it to another route, or answer without a reason.
 func withMapNames(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		escaped, hasName := strings.CutPrefix(r.URL.EscapedPath(), "/api/v1/maps/")
@@ -135,7 +135,8 @@ func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest)
 	return s.sync(ctx)
 }
 
-// postSync waits until the writes that the node has made so far are durable, as [selkie.Node.Sync] does.
+// postSync waits until the writes that the node has made so far are durable, as [selkie.Node.Sync]
+// does.
 func (s *Server) postSync(ctx context.Context, req api.SyncRequest) (any, error) {
 	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
 	if err != nil {

@@ -117,7 +117,8 @@ func shortList(t *testing.T, text string) string {
 	return strings.Join(words, " ")
 }
 
-// snapshots is like after for a stream of events. It describes the snapshots, and returns the last id.
+// snapshots is like after for a stream of events. It describes the snapshots, and returns the last
+// id.
 func (f *follower) snapshots(d time.Duration) (snapshots []string, id string) {
 	f.t.Helper()
 	for _, line := range f.after(d) {
@@ -256,8 +257,8 @@ func TestBatchesBeginWithASnapshotAndGoOnWithChanges(t *testing.T) {
 	})
 }
 
-// withUnjoined runs a test with the server of a node that offers "web", and whose seed is absent for some time. Then join
-// starts the seed, which has the same service and an entry in the map "m".
+// withUnjoined runs a test with the server of a node that offers "web", and whose seed is absent
+// for some time. Then join starts the seed, which has the same service and an entry in the map "m".
 func withUnjoined(t *testing.T, test func(t *testing.T, s *Server, join func())) {
 	t.Helper()
 	for name, absence := range map[string]time.Duration{"joining": 0, "given up": time.Minute} {

@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// maxOwners limits the number of owners in a request, because the cost of finding them is quadratic.
+// maxOwners limits the number of owners in a request, because the cost of finding them is
+// quadratic.
 const maxOwners = 1024
 
 // getOwners answers with the owners of a key, among all members or those of one service.

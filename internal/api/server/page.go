@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// pageRoutes returns the routes that the page uses. They change nothing, and 'selkie see' passes them on.
+// pageRoutes returns the routes that the page uses. They change nothing, and 'selkie see' passes
+// them on.
 func (s *Server) pageRoutes() Routes {
 	return Routes{
 		"GET /api/v1/health":           s.getHealth,
@@ -29,7 +30,8 @@ func (s *Server) pageRoutes() Routes {
 	}
 }
 
-// PageProxy serves the web UI's static files, and forwards its API requests to pass if they carry the token.
+// PageProxy serves the web UI's static files, and forwards its API requests to pass if they carry
+// the token.
 func PageProxy(token string, pass http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
 	g := newGuard(Config{Token: token, MaxRequests: defaultMaxRequests})
@@ -41,7 +43,8 @@ func PageProxy(token string, pass http.HandlerFunc) http.Handler {
 	return mux
 }
 
-// Health assesses the cluster's health from local state. Unlike GET /api/v1/health, it does not query the lease voters.
+// Health assesses the cluster's health from local state. Unlike GET /api/v1/health, it does not
+// query the lease voters.
 func (s *Server) Health() explain.Health { return s.scene(escape.Short).Health(s.agent(escape.Short)) }
 
 func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
@@ -54,7 +57,8 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) {
 	Answer(w, scene.Overview(a))
 }
 
-// sceneAndAgent collects the cluster snapshot and the agent's status, including leases, for the health and overview routes.
+// sceneAndAgent collects the cluster snapshot and the agent's status, including leases, for the
+// health and overview routes.
 func (s *Server) sceneAndAgent(r *http.Request) (*explain.Scene, explain.Agent) {
 	quote := quoterFor(r)
 	leases := s.leases(r.Context(), quote) // The leases come first, because waiting for them would make the rest outdated.
@@ -78,7 +82,8 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	quote := quoterFor(r)
-	// The snapshot stores names in their escaped display form. Release 0.4 displayed them in double quotes.
+	// The snapshot stores names in their escaped display form. Release 0.4 displayed them in double
+	// quotes.
 	forms := []string{member, quote(member)}
 	if plain, err := strconv.Unquote(member); err == nil {
 		forms = append(forms, quote(plain))

@@ -7,13 +7,14 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 )
 
-// Queues keep the latest events. Those about members that come or go have a queue of their own, so that
-// payloads and other frequent events cannot displace them.
+// Queues keep the latest events. Those about members that come or go have a queue of their own, so
+// that payloads and other frequent events cannot displace them.
 type Queues struct {
 	changes, details queue
 }
 
-// NewQueues returns queues for up to changes membership changes and details minor events. bytes limits each queue's size.
+// NewQueues returns queues for up to changes membership changes and details minor events. bytes
+// limits each queue's size.
 func NewQueues(changes, details, bytes int) Queues {
 	return Queues{queue{most: changes, mostBytes: bytes}, queue{most: details, mostBytes: bytes}}
 }
@@ -27,7 +28,8 @@ func (q *Queues) Add(e Event) {
 	}
 }
 
-// Take removes and returns the oldest membership change or, if there is none, the oldest minor event.
+// Take removes and returns the oldest membership change or, if there is none, the oldest minor
+// event.
 func (q *Queues) Take() (e Event, ok bool) {
 	for _, q := range []*queue{&q.changes, &q.details} {
 		if len(q.events) > 0 {

@@ -39,7 +39,8 @@ func WithStatus(status int, format string, args ...any) error {
 	return statusError{fmt.Errorf(format, args...), status}
 }
 
-// Conflict returns an error whose answer says that the state of the member does not allow a request.
+// Conflict returns an error whose answer says that the state of the member does not allow a
+// request.
 func Conflict(err error) error { return statusError{err, http.StatusConflict} }
 
 // Reply answers with a result, or with err if that is not nil.

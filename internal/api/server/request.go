@@ -32,7 +32,8 @@ func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool 
 	return accept(w, r, most, func(body []byte, parameters []string) error { return api.Decode(body, parameters, req) })
 }
 
-// accept passes a request's body and parameter names to check, and refuses the request if check fails.
+// accept passes a request's body and parameter names to check, and refuses the request if check
+// fails.
 func accept(w http.ResponseWriter, r *http.Request, most int64, check func(body []byte, parameters []string) error) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
 	if isRevoked(r) { // The token may have been revoked while the client held back its body.
@@ -59,8 +60,9 @@ func refuseInvalid(w http.ResponseWriter, err error) {
 	Refuse(w, http.StatusBadRequest, "invalid request: "+err.Error())
 }
 
-// parametersOf returns the names in the query of a request, and their values, which are still escaped.
-// [url.URL.Query] would drop those that it cannot read. Names that begin with _ are skipped as cache busters.
+// parametersOf returns the names in the query of a request, and their values, which are still
+// escaped. [url.URL.Query] would drop those that it cannot read. Names that begin with _ are
+// skipped as cache busters.
 func parametersOf(r *http.Request) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
@@ -75,7 +77,8 @@ func parametersOf(r *http.Request) iter.Seq2[string, string] {
 	}
 }
 
-// inputChecks validate the input of the routes that do not use [ReadBody], including the agent's routes.
+// inputChecks validate the input of the routes that do not use [ReadBody], including the agent's
+// routes.
 var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"GET /api/v1/maps/{map}":       withParameters("key", "watch", "complete"),
 	"GET /api/v1/services":         withServiceParameters,
@@ -91,7 +94,8 @@ var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"POST /api/v1/leave/restart":   withoutMember,
 }
 
-// withServiceParameters rejects other registries' filter parameters, or callers would mistake the full list for matches.
+// withServiceParameters rejects other registries' filter parameters, or callers would mistake the
+// full list for matches.
 func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
 	h = withParameters("all", "watch", "key")(h)
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -105,9 +109,10 @@ func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// withParameters passes only the known query parameters to a handler, once each and with lower-case names. known[0]
-// selects what the route reads. If it is absent, an unknown parameter that looks like a mistake for a missing one is
-// rejected. Other unknown parameters are ignored, because a read-only request is valid without any.
+// withParameters passes only the known query parameters to a handler, once each and with lower-case
+// names. known[0] selects what the route reads. If it is absent, an unknown parameter that looks
+// like a mistake for a missing one is rejected. Other unknown parameters are ignored, because a
+// read-only request is valid without any.
 func withParameters(known ...string) func(http.HandlerFunc) http.HandlerFunc {
 	return func(h http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -159,12 +164,14 @@ var otherNames = map[string][]string{
 	"member": {"addr", "address", "name", "node", "to"}, "level": {"severity"},
 }
 
-// mayMean reports whether an unknown parameter may be meant for a known one. A typo seldom changes the first letter.
+// mayMean reports whether an unknown parameter may be meant for a known one. A typo seldom changes
+// the first letter.
 func mayMean(unknown, known string) bool {
 	return strings.HasPrefix(unknown, known[:1]) || slices.Contains(otherNames[known], unknown)
 }
 
-// isOn reports whether a boolean query parameter is true. A parameter without a value counts as true.
+// isOn reports whether a boolean query parameter is true. A parameter without a value counts as
+// true.
 func isOn(query url.Values, name string) (bool, error) {
 	switch strings.ToLower(query.Get(name)) {
 	case "", "true", "t", "1", "yes", "y", "on":

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// call returns the status and the body of the answer to "METHOD route body". It ends a stream after a second.
+// call returns the status and the body of the answer to "METHOD route body". It ends a stream after
+// a second.
 func call(t *testing.T, s *Server, line string) string {
 	t.Helper()
 	method, rest, _ := strings.Cut(line, " ")
@@ -27,7 +28,8 @@ func call(t *testing.T, s *Server, line string) string {
 	return fmt.Sprint(w.Code, " ", strings.TrimSpace(w.Body.String()))
 }
 
-// wantAnswers sends requests in turn. Each answer must begin with the status, and contain the text after it.
+// wantAnswers sends requests in turn. Each answer must begin with the status, and contain the text
+// after it.
 func wantAnswers(t *testing.T, s *Server, exchanges [][2]string) {
 	t.Helper()
 	for _, e := range exchanges {
@@ -100,7 +102,8 @@ func TestNameOfAMapIsCarriedOrRefusedWithAReason(t *testing.T) {
 	})
 }
 
-// answering starts nodes that answer each question with their address. Every second one has role=web.
+// answering starts nodes that answer each question with their address. Every second one has
+// role=web.
 func answering(t *testing.T, addrs ...string) (first *selkie.Node) {
 	t.Helper()
 	network := mem.NewNetwork()

@@ -12,8 +12,8 @@ import (
 // errRevoked is the cancellation cause, and the write error, of a request whose token was revoked.
 var errRevoked = errors.New("the token of the request was revoked")
 
-// An admission is a running request that ends when its token is revoked. It is also the writer of that request, so that
-// nothing that the handler writes after the revocation reaches the client.
+// An admission is a running request that ends when its token is revoked. It is also the writer of
+// that request, so that nothing that the handler writes after the revocation reaches the client.
 type admission struct {
 	w       http.ResponseWriter
 	request *http.Request
@@ -27,7 +27,8 @@ type admission struct {
 
 type admissionKey struct{}
 
-// serveRevocably serves a request that has passed the guard, and ends it as soon as it would no longer pass.
+// serveRevocably serves a request that has passed the guard, and ends it as soon as it would no
+// longer pass.
 func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
@@ -46,7 +47,8 @@ func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Re
 	}
 }
 
-// whileAdmitted calls serve, unless the token was revoked since the guard checked it. Afterwards a no longer changes.
+// whileAdmitted calls serve, unless the token was revoked since the guard checked it. Afterwards a
+// no longer changes.
 func (g *guard) whileAdmitted(a *admission, serve func()) {
 	g.mu.Lock()
 	g.admitted[a] = struct{}{}
@@ -74,8 +76,8 @@ func (g *guard) endRevoked() {
 	}
 }
 
-// revoke ends the request, even if it waits for a client that neither sends nor reads. An answer that has begun is cut
-// off, so that the client cannot mistake it for a complete one.
+// revoke ends the request, even if it waits for a client that neither sends nor reads. An answer
+// that has begun is cut off, so that the client cannot mistake it for a complete one.
 func (a *admission) revoke() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -94,8 +96,9 @@ func (a *admission) revoke() {
 	}
 }
 
-// Exempt lets a request finish and get its answer even if its token is revoked from now on. It returns false if the
-// token has been revoked already. The handler must then return without acting, and the server answers 401.
+// Exempt lets a request finish and get its answer even if its token is revoked from now on. It
+// returns false if the token has been revoked already. The handler must then return without acting,
+// and the server answers 401.
 func Exempt(r *http.Request) bool {
 	a, ok := r.Context().Value(admissionKey{}).(*admission)
 	if !ok {
@@ -146,7 +149,8 @@ func (a *admission) FlushError() error {
 	return http.NewResponseController(a.w).Flush()
 }
 
-// SetWriteDeadline serves [http.ResponseController.SetWriteDeadline]. It cannot undo the deadline of a revocation.
+// SetWriteDeadline serves [http.ResponseController.SetWriteDeadline]. It cannot undo the deadline
+// of a revocation.
 func (a *admission) SetWriteDeadline(deadline time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -28,7 +28,8 @@ func (l pipeListener) Accept() (net.Conn, error) {
 func (l pipeListener) Close() error { close(l); return nil }
 func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// sendOverPipe sends the text of a request to a guarded handler, and returns the client's end of the connection.
+// sendOverPipe sends the text of a request to a guarded handler, and returns the client's end of
+// the connection.
 func sendOverPipe(t *testing.T, s *Server, h http.HandlerFunc, text string) *bufio.Reader {
 	ours, theirs := net.Pipe()
 	listener, server := make(pipeListener, 1), &http.Server{Handler: s.guard.admit(h), ReadTimeout: time.Hour}
@@ -43,8 +44,8 @@ func sendOverPipe(t *testing.T, s *Server, h http.HandlerFunc, text string) *buf
 	t.Cleanup(func() {
 		_ = ours.Close()
 		_ = server.Close()
-		// The server may sleep before it closes a connection with an unread body, and the clock of a
-		// bubble stops when its test ends.
+		// The server may sleep before it closes a connection with an unread body, and the clock of
+		// a bubble stops when its test ends.
 		<-closed
 	})
 	_, err := io.WriteString(ours, text)

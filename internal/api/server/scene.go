@@ -22,7 +22,8 @@ import (
 // A quoter makes a name or a tag of a member short and printable.
 type quoter func(string) string
 
-// quoterFor returns a quoter for terminal output, or for plain text if the request has text=plain, as the web UI's do.
+// quoterFor returns a quoter for terminal output, or for plain text if the request has text=plain,
+// as the web UI's do.
 func quoterFor(r *http.Request) quoter {
 	if r.URL.Query().Get("text") == "plain" {
 		return escape.Plain
@@ -30,7 +31,8 @@ func quoterFor(r *http.Request) quoter {
 	return escape.Short
 }
 
-// scene returns a snapshot of the cluster and its history, with the members' services but not their tags and versions.
+// scene returns a snapshot of the cluster and its history, with the members' services but not their
+// tags and versions.
 func (s *Server) scene(quote quoter) *explain.Scene {
 	return s.sceneOf(s.inventory(), quote, false)
 }
@@ -82,7 +84,8 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 // maxShownTags is how many tags of a member the web UI gets.
 const maxShownTags = 32
 
-// shortTags returns a member's first tags, without the tags of services and drains, which the web UI shows separately.
+// shortTags returns a member's first tags, without the tags of services and drains, which the web
+// UI shows separately.
 func shortTags(m selkie.Member, quote quoter) map[string]string {
 	tags := make(map[string]string)
 	for key, value := range m.Tags() {
@@ -127,7 +130,8 @@ func (s *Server) agent(quote quoter) explain.Agent {
 	return a
 }
 
-// explainedKey describes an encryption key. announcing holds the members whose keys are known, which a new member's are not.
+// explainedKey describes an encryption key. announcing holds the members whose keys are known,
+// which a new member's are not.
 func explainedKey(k selkie.KeyStatus, announcing map[selkie.ID]bool, quote quoter) explain.Key {
 	key := explain.Key{ID: k.ID.String(), Using: len(k.Using), IsPrimary: k.Primary}
 	for _, m := range k.Using {

@@ -1,5 +1,5 @@
-// Package server serves the admin API and the web UI of a node. Package admin is its public form, and
-// the agent adds routes of its own. docs/reference/http-api.md describes the routes.
+// Package server serves the admin API and the web UI of a node. Package admin is its public form,
+// and the agent adds routes of its own. docs/reference/http-api.md describes the routes.
 package server
 
 import (
@@ -27,8 +27,9 @@ type Config struct {
 	Hosts       []string // Clients without a token may reach the server by these names.
 	ReadOnly    bool     // Requests that change something are refused.
 	MaxRequests int      // This limits concurrent requests, except for probes and static files. Half may be streams.
-	// MaxLeaseRequests gives the routes for leases a limit of their own, because each holder and contender has a request
-	// running much of the time. If it is zero, they count against MaxRequests.
+	// MaxLeaseRequests gives the routes for leases a limit of their own, because each holder and
+	// contender has a request running much of the time. If it is zero, they count against
+	// MaxRequests.
 	MaxLeaseRequests int
 
 	Events    *EventLog               // The log must follow the node. If it is nil, the server makes its own.
@@ -41,17 +42,19 @@ type Config struct {
 	HasLeases func() bool             // HasLeases reports whether the overview is to call Leases.
 	Routes    Routes                  // These further routes need the token, and override the built-in routes.
 
-	// Leases queries the lease voters. It must return within a few seconds, and is never called concurrently.
+	// Leases queries the lease voters. It must return within a few seconds, and is never called
+	// concurrently.
 	Leases func(context.Context) client.Leader
 
 	// CheckOutput returns what the failing health check of one of the program's services has said.
 	CheckOutput func(service string, port uint16) string
 
-	// RefreshTokens is called before a request with an unknown token is refused. It may call [Server.SetTokens], and
-	// must return soon.
+	// RefreshTokens is called before a request with an unknown token is refused. It may call
+	// [Server.SetTokens], and must return soon.
 	RefreshTokens func(context.Context)
 
-	// Refused is called for each request that is refused or ended because of its token. It must not block.
+	// Refused is called for each request that is refused or ended because of its token. It must not
+	// block.
 	Refused func(reason Refusal, remoteAddr string)
 }
 
@@ -172,8 +175,8 @@ func (s *Server) probes() Routes {
 	return Routes{"GET /livez": s.whileOpen(http.HandlerFunc(s.getLive)), "GET /readyz": s.getReady}
 }
 
-// whileOpen refuses requests once the node of a program is closed, or they would show its last state as the
-// present one. An agent ends with its node.
+// whileOpen refuses requests once the node of a program is closed, or they would show its last
+// state as the present one. An agent ends with its node.
 func (s *Server) whileOpen(h http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if s.cfg.Events == nil && s.events.hasEnded() {

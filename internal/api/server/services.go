@@ -122,7 +122,8 @@ func (s *Server) meantServices() []selkie.Service {
 	return s.cfg.Services()
 }
 
-// meansToOffer reports whether the program is configured to offer a service, even if it does not fit into the member's tags.
+// meansToOffer reports whether the program is configured to offer a service, even if it does not
+// fit into the member's tags.
 func (s *Server) meansToOffer(name string) bool {
 	return slices.ContainsFunc(s.meantServices(), func(meant selkie.Service) bool { return meant.Name == name })
 }
@@ -136,13 +137,16 @@ func namesOf(offers []client.Service) (names []string) {
 }
 
 const (
-	// reviewInterval is how often a stream of services looks for changes that only the passing of time causes.
+	// reviewInterval is how often a stream of services looks for changes that only the passing of
+	// time causes.
 	reviewInterval = time.Second
-	// listPause is the minimum time between two updates on one stream, so that a burst of changes is coalesced.
+	// listPause is the minimum time between two updates on one stream, so that a burst of changes
+	// is coalesced.
 	listPause = 20 * time.Millisecond
 )
 
-// watchServices writes the answer to a query whenever it changes, and nothing while the member does not know the answer.
+// watchServices writes the answer to a query whenever it changes, and nothing while the member does
+// not know the answer.
 func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -193,7 +197,8 @@ type serviceUpdates struct {
 	meant   []selkie.Service
 }
 
-// next returns the answer to the query in JSON, or nil if it is unknown or the same as the last one.
+// next returns the answer to the query in JSON, or nil if it is unknown or the same as the last
+// one.
 func (u *serviceUpdates) next() []byte {
 	version := insight.EndpointsVersion(u.server.node) // Ask first, so that the answer is at least as recent.
 	var meant []selkie.Service

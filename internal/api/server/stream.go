@@ -16,8 +16,8 @@ const writeTime = time.Minute
 // lastTime is how long a client may take to read the rest of a stream once the node is closed.
 const lastTime = time.Second
 
-// A stream writes a long-lived response. It sets a deadline for each write, because the HTTP server's WriteTimeout
-// may be unset, and would otherwise cut the response short.
+// A stream writes a long-lived response. It sets a deadline for each write, because the HTTP
+// server's WriteTimeout may be unset, and would otherwise cut the response short.
 type stream struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
@@ -44,7 +44,8 @@ func (s stream) limit(end time.Time) {
 	_ = s.control.SetWriteDeadline(cmp.Or(s.last.at, end)) // Not every writer supports deadlines.
 }
 
-// hurryAfter makes blocked writes fail within lastTime after the channel is closed. The handler calls stop when it ends.
+// hurryAfter makes blocked writes fail within lastTime after the channel is closed. The handler
+// calls stop when it ends.
 func (s stream) hurryAfter(closed <-chan struct{}) (stop func()) {
 	done := make(chan struct{})
 	var waiting sync.WaitGroup
@@ -70,7 +71,8 @@ func (s stream) Write(b []byte) (int, error) {
 	return s.w.Write(b)
 }
 
-// flush sends what was written. The error wraps [http.ErrNotSupported] if the writer cannot do that.
+// flush sends what was written. The error wraps [http.ErrNotSupported] if the writer cannot do
+// that.
 func (s stream) flush() error {
 	s.limit(time.Now().Add(writeTime))
 	defer s.limit(time.Time{})
@@ -89,7 +91,8 @@ func (s stream) sendLine(rest []byte) error {
 // end limits the time for the last bytes, which the HTTP server writes.
 func (s stream) end() { s.limit(time.Now().Add(writeTime)) }
 
-// serveStream calls write to produce a streaming response, or answers 503 if too many streams are open.
+// serveStream calls write to produce a streaming response, or answers 503 if too many streams are
+// open.
 func (s *Server) serveStream(w http.ResponseWriter, contentType string, write func(stream)) {
 	defer s.streams.Add(-1)
 	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {

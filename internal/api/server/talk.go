@@ -52,7 +52,8 @@ func ambiguous(found []netip.AddrPort) error {
 	return WithStatus(http.StatusBadRequest, "%d members are at %v: add the port, as in %v", len(found), found[0].Addr(), found[0])
 }
 
-// memberIn returns the member at the address in a field of a request. If the address is invalid, the error names the field.
+// memberIn returns the member at the address in a field of a request. If the address is invalid,
+// the error names the field.
 func memberIn(node *selkie.Node, field, addr string) (selkie.Member, error) {
 	m, err := memberAt(node, addr)
 	if err != nil && statusOf(err) == http.StatusBadRequest {
@@ -80,7 +81,8 @@ func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.cfg.ReadOnly {
-		// Inspection queries are allowed, as they never reach the application. In a survey, all members ping each other.
+		// Inspection queries are allowed, as they never reach the application. In a survey, all
+		// members ping each other.
 		if !inspect.IsQuestion(req.Payload) {
 			Refuse(w, http.StatusForbidden, readOnly)
 			return

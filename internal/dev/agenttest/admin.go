@@ -14,15 +14,15 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// A Socket is the path of the Unix socket at which an agent serves its admin API. Each request uses a
-// new connection, so a Socket stays usable when the agent restarts. Any goroutine may use it.
+// A Socket is the path of the Unix socket at which an agent serves its admin API. Each request uses
+// a new connection, so a Socket stays usable when the agent restarts. Any goroutine may use it.
 type Socket string
 
 // URL returns the value of --admin that names the socket.
 func (s Socket) URL() string { return "unix://" + string(s) }
 
-// Call is like Open, but decodes the first JSON value of the response into answer, unless that is nil.
-// It gives up after a minute.
+// Call is like Open, but decodes the first JSON value of the response into answer, unless that is
+// nil. It gives up after a minute.
 func (s Socket) Call(ctx context.Context, method, path string, request map[string]any, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -41,8 +41,8 @@ func (s Socket) Call(ctx context.Context, method, path string, request map[strin
 	return nil
 }
 
-// Open sends a request, with a JSON body unless request is nil, and returns the body of the response.
-// Any status other than 200 is an error.
+// Open sends a request, with a JSON body unless request is nil, and returns the body of the
+// response. Any status other than 200 is an error.
 func (s Socket) Open(ctx context.Context, method, path string, request map[string]any) (io.ReadCloser, error) {
 	resp, err := s.Send(ctx, method, path, request)
 	if err != nil {
@@ -78,8 +78,8 @@ func (s Socket) Send(ctx context.Context, method, path string, request map[strin
 	return client.Do(req)
 }
 
-// Request sends an HTTP request, with a bearer token unless token is empty, and returns the status and the body of
-// the response.
+// Request sends an HTTP request, with a bearer token unless token is empty, and returns the status
+// and the body of the response.
 func Request(t *testing.T, method, url, token, body string) (status int, response string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))

@@ -1,6 +1,6 @@
 // Package agenttest runs agents as real processes in tests. It starts a command that the test has
-// prepared, captures its output, sends it signals and waits for its exit. It also waits for conditions
-// and calls an agent's admin API.
+// prepared, captures its output, sends it signals and waits for its exit. It also waits for
+// conditions and calls an agent's admin API.
 //
 // The package uses only the standard library, so it works with the agents of any release.
 package agenttest
@@ -17,11 +17,12 @@ import (
 	"time"
 )
 
-// timeout limits the waits for which the caller gives no limit. It is long enough for a busy machine.
+// timeout limits the waits for which the caller gives no limit. It is long enough for a busy
+// machine.
 const timeout = time.Minute
 
-// Eventually polls a condition until it returns nil. If that takes longer than the limit, it fails the
-// test with the last error.
+// Eventually polls a condition until it returns nil. If that takes longer than the limit, it fails
+// the test with the last error.
 func Eventually(t testing.TB, limit time.Duration, condition func() error) {
 	t.Helper()
 	deadline := time.Now().Add(limit)
@@ -37,8 +38,8 @@ func Eventually(t testing.TB, limit time.Duration, condition func() error) {
 	}
 }
 
-// A Process is a command that runs beside a test. Its methods fail the test on an error, so only the
-// test's goroutine may call them.
+// A Process is a command that runs beside a test. Its methods fail the test on an error, so only
+// the test's goroutine may call them.
 type Process struct {
 	Cmd *exec.Cmd // Use Process.Wait instead of Cmd.Wait.
 
@@ -49,19 +50,20 @@ type Process struct {
 }
 
 // Start starts a command and captures its standard output and error, except where the caller has
-// redirected them. When the test ends, the process is killed, and its output is logged under the given
-// name if the test has failed.
+// redirected them. When the test ends, the process is killed, and its output is logged under the
+// given name if the test has failed.
 func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	t.Helper()
 	return StartIn(t, name, cmd, func(start func()) { start() })
 }
 
-// StartIn is like Start, but lets the function do choose the thread that starts the command, such as
-// one in a network namespace.
+// StartIn is like Start, but lets the function do choose the thread that starts the command, such
+// as one in a network namespace.
 func StartIn(t testing.TB, name string, cmd *exec.Cmd, do func(start func())) *Process {
 	t.Helper()
 	p := &Process{Cmd: cmd, t: t, name: name, dir: t.TempDir(), exited: make(chan struct{})}
-	// Unlike a pipe, a file never blocks the process, and Wait need not wait for children that inherit it.
+	// Unlike a pipe, a file never blocks the process, and Wait need not wait for children that
+	// inherit it.
 	for stream, writer := range map[string]*io.Writer{"stdout": &cmd.Stdout, "stderr": &cmd.Stderr} {
 		file, err := os.Create(filepath.Join(p.dir, stream))
 		p.check(err)

@@ -6,14 +6,15 @@ import (
 	"strconv"
 )
 
-// Script is the part of a testscript.TestScript that [Exits] needs. The root module cannot import that package.
+// Script is the part of a testscript.TestScript that [Exits] needs. The root module cannot import
+// that package.
 type Script interface {
 	Exec(command string, args ...string) error
 	Fatalf(format string, args ...any)
 }
 
-// Exits implements the script command "exits CODE command [args...]", which fails unless the command ends with
-// that exit code.
+// Exits implements the script command "exits CODE command [args...]", which fails unless the
+// command ends with that exit code.
 func Exits[S Script](ts S, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE command [args...]")

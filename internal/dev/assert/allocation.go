@@ -2,7 +2,8 @@ package assert
 
 import "runtime"
 
-// Allocated returns how many bytes the process allocates on the heap while f runs, including those that it frees again.
+// Allocated returns how many bytes the process allocates on the heap while f runs, including those
+// that it frees again.
 func Allocated(f func()) int {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

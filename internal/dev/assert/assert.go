@@ -1,4 +1,5 @@
-// Package assert has the assertions that the tests of this repository share, and a log whose lines they can check.
+// Package assert has the assertions that the tests of this repository share, and a log whose lines
+// they can check.
 package assert
 
 import (
@@ -91,7 +92,8 @@ type bookHandler struct {
 	book *LogBook
 }
 
-// BookOf makes a logger from [NewLogger] keep its lines from a level on, and returns the book in which it does.
+// BookOf makes a logger from [NewLogger] keep its lines from a level on, and returns the book in
+// which it does.
 func BookOf(log *slog.Logger, level slog.Level) *LogBook {
 	b := log.Handler().(bookHandler).book
 	b.level.Set(level)

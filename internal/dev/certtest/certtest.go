@@ -111,7 +111,8 @@ func (c *Cert) Write(dir string, cas ...*Cert) (cert, key, ca string) {
 	return write("tls.crt", c.PEM()), write("tls.key", c.KeyPEM()), write("ca.crt", bundle)
 }
 
-// rename replaces a file. Windows refuses that while a node reads the file, so it tries again there.
+// rename replaces a file. Windows refuses that while a node reads the file, so it tries again
+// there.
 func rename(from, to string) error {
 	for try := 1; ; try++ {
 		if err := os.Rename(from, to); err == nil || runtime.GOOS != "windows" || try == 1000 {

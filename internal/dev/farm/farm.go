@@ -1,5 +1,6 @@
-// Package farm runs a caller and some servers on a simulated network in virtual time, for the tests of the HTTP and gRPC
-// clients. The tests bring the servers and the client, and the farm has the nodes and the faults.
+// Package farm runs a caller and some servers on a simulated network in virtual time, for the tests
+// of the HTTP and gRPC clients. The tests bring the servers and the client, and the farm has the
+// nodes and the faults.
 //
 // The command everyday also builds this package in the trees of releases from 0.5 on, with their
 // own packages nodetest and testhook.
@@ -117,7 +118,8 @@ func (l listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.LocalAddr()
 // Listener returns the port of the machine's server.
 func (m *Machine) Listener() net.Listener { return listener{m.Web} }
 
-// Dial connects from the machine to a server. It gives up after two seconds, as the default of package selkiehttp does.
+// Dial connects from the machine to a server. It gives up after two seconds, as the default of
+// package selkiehttp does.
 func (m *Machine) Dial(ctx context.Context, to string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

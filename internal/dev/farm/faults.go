@@ -31,8 +31,9 @@ var faults = []fault{
 // Calls is how many calls follow each fault in [MeasureFaults].
 const Calls = 3000
 
-// MeasureFaults logs how many calls with a deadline of a second fail in the 30 seconds after each kind of fault, and fails
-// the test if that is more than most with any seed. connect starts the servers and the client.
+// MeasureFaults logs how many calls with a deadline of a second fail in the 30 seconds after each
+// kind of fault, and fails the test if that is more than most with any seed. connect starts the
+// servers and the client.
 func MeasureFaults(t *testing.T, most int, connect func(*testing.T, *Farm) Call) {
 	t.Helper()
 	for _, fault := range faults {

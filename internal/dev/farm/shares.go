@@ -70,8 +70,8 @@ var patterns = []pattern{
 	{name: "bursts of 100, one near server", servers: four, burst: 100, interval: time.Second, hasNear: true},
 }
 
-// MeasureShares logs the share of the busiest healthy server for each pattern of calls, and fails the
-// test if it is above 1.3 times an even share. connect starts the servers and the client.
+// MeasureShares logs the share of the busiest healthy server for each pattern of calls, and fails
+// the test if it is above 1.3 times an even share. connect starts the servers and the client.
 func MeasureShares(t *testing.T, connect func(*testing.T, *Farm) TimedCall) {
 	t.Helper()
 	for _, p := range patterns {

@@ -1,5 +1,5 @@
-// Package long tells short tests from long ones. "go test work" runs only the short ones, and with SELKIE_LONG=1 it runs
-// both. A test or subtest is long if it takes more than a fifth of a second.
+// Package long tells short tests from long ones. "go test work" runs only the short ones, and with
+// SELKIE_LONG=1 it runs both. A test or subtest is long if it takes more than a fifth of a second.
 package long
 
 import (
@@ -18,8 +18,8 @@ func Only(t testing.TB) {
 	}
 }
 
-// Pick returns the size of a test that has a small and a full form, such as its number of seeds. The full form must
-// check everything that the small one does.
+// Pick returns the size of a test that has a small and a full form, such as its number of seeds.
+// The full form must check everything that the small one does.
 func Pick[T any](small, full T) T {
 	if Enabled() {
 		return full

@@ -37,7 +37,8 @@ type Member struct {
 // Active reports whether the member is alive or suspected.
 func (m Member) Active() bool { return m.State == "alive" || m.State == "suspect" }
 
-// A Report is the state of a process at one moment. A program fills in the fields that its tests read.
+// A Report is the state of a process at one moment. A program fills in the fields that its tests
+// read.
 type Report struct {
 	Members    []Member
 	Stats      selkie.Stats `json:",omitzero"`

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// programVariable is the environment variable that passes a member's settings to its process, as JSON.
+// programVariable is the environment variable that passes a member's settings to its process, as
+// JSON.
 const programVariable = "SELKIE_NETNS_PROGRAM"
 
 // Main is the TestMain of a package that starts members. In a process of [Namespace.Start] it calls
@@ -121,7 +122,8 @@ func (p *Process) Report(timeout time.Duration) (*Report, error) {
 	}
 }
 
-// Shutdown closes the standard input of the process, and waits until the process has exited by itself.
+// Shutdown closes the standard input of the process, and waits until the process has exited by
+// itself.
 func (p *Process) Shutdown() error {
 	err := p.stdin.Close()
 	if err != nil {

@@ -23,8 +23,8 @@ func Main(m *testing.M) {
 	os.Exit(code)
 }
 
-// CollectRarely trades memory for a fifth of the CPU time of tests with whole clusters, unless GOGC is set. It leaves
-// benchmarks alone, because they measure what users get.
+// CollectRarely trades memory for a fifth of the CPU time of tests with whole clusters, unless GOGC
+// is set. It leaves benchmarks alone, because they measure what users get.
 func CollectRarely() {
 	flag.Parse()
 	if os.Getenv("GOGC") == "" && flag.Lookup("test.bench").Value.String() == "" {

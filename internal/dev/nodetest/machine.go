@@ -41,8 +41,8 @@ func (m *Machine) Readdress(ip netip.Addr) {
 	m.at = netip.AddrPortFrom(ip, m.at.Port())
 }
 
-// MoveTo gives the machine another address, at which the socket of [Machine.ListenOnAll] goes on. Nothing answers at the
-// old one any more.
+// MoveTo gives the machine another address, at which the socket of [Machine.ListenOnAll] goes on.
+// Nothing answers at the old one any more.
 func (m *Machine) MoveTo(at netip.AddrPort) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -82,8 +82,8 @@ func Cluster(t *testing.T, network *mem.Network, size int) []*selkie.Node {
 	return nodes
 }
 
-// Settle fails the test unless something holds for all nodes within two minutes. Gossip may miss a node,
-// and what it missed is found when members compare their lists.
+// Settle fails the test unless something holds for all nodes within two minutes. Gossip may miss a
+// node, and what it missed is found when members compare their lists.
 func Settle(t testing.TB, nodes []*selkie.Node, holds func(*selkie.Node) bool) {
 	t.Helper()
 	for range 120 {
@@ -138,7 +138,8 @@ func IsRefusal(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "selkie: refused by ")
 }
 
-// OnLAN runs a test with a cluster whose paths take a millisecond. Its cuts leave open streams alone.
+// OnLAN runs a test with a cluster whose paths take a millisecond. Its cuts leave open streams
+// alone.
 func OnLAN(t *testing.T, size int, test func(*testing.T, *mem.Network, []*selkie.Node), configure ...func(*selkie.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
@@ -257,7 +258,8 @@ func WantCalm(t *testing.T, nodes []*selkie.Node) {
 	}
 }
 
-// WantInformed waits until a node is ready, and checks that it lists some members with their tags at that moment.
+// WantInformed waits until a node is ready, and checks that it lists some members with their tags
+// at that moment.
 func WantInformed(t *testing.T, n *selkie.Node, members []*selkie.Node) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

@@ -17,7 +17,8 @@ import (
 // nodeParts has the parts of each node that a running test has started.
 var nodeParts sync.Map
 
-// StartWith starts a node with hooks. It is closed at the end of the test, which fails if its invariants do not hold.
+// StartWith starts a node with hooks. It is closed at the end of the test, which fails if its
+// invariants do not hold.
 func StartWith(t testing.TB, hooks testhook.Hooks, cfg selkie.Config) (*selkie.Node, error) {
 	var parts []any
 	hooks.Built = func(built ...any) { parts = built }

@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
-// A Rack is a cluster on a simulated network, whose machines refuse datagrams for a process that is gone.
+// A Rack is a cluster on a simulated network, whose machines refuse datagrams for a process that is
+// gone.
 type Rack struct {
 	T       *testing.T
 	Network *simnet.Network
@@ -31,7 +32,8 @@ func (r *Rack) Start(i int) {
 	r.Nodes[i] = Start(r.T, r.Network, parttest.Addr(i), append(options, r.options...)...)
 }
 
-// Reject makes the firewall of a member answer all traffic with an error, for a time. All open streams break.
+// Reject makes the firewall of a member answer all traffic with an error, for a time. All open
+// streams break.
 func (r *Rack) Reject(i int, err error, d time.Duration) {
 	isRejected := Around(parttest.Addr(i))
 	r.Network.Change(func(c *simnet.Conditions) {

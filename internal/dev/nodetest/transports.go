@@ -66,7 +66,8 @@ func Around(at string) Rule {
 	return func(from, to netip.AddrPort) bool { return from.String() == at || to.String() == at }
 }
 
-// Cut replaces the cuts of a simulated network by one of some protocols on the paths that a rule selects.
+// Cut replaces the cuts of a simulated network by one of some protocols on the paths that a rule
+// selects.
 func Cut(network *simnet.Network, p simnet.Protocols, isCut Rule) {
 	network.Change(func(c *simnet.Conditions) { c.Cut = simnet.Cutting(p, isCut) })
 }

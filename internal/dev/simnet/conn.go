@@ -113,7 +113,8 @@ func (c *conn) Write(b []byte) (written int, err error) {
 
 var errReset = &net.OpError{Op: "transfer", Net: "tcp", Err: syscall.ECONNRESET}
 
-// await waits until a condition holds, and releases the mutex meanwhile. It fails at the deadline, and after Close.
+// await waits until a condition holds, and releases the mutex meanwhile. It fails at the deadline,
+// and after Close.
 func (c *conn) await(deadline *time.Time, isReady func() bool) error {
 	for {
 		switch {

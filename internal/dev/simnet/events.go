@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// An eventQueue runs functions at their times. Those of one instant run in the order in which they were added, which
-// separate timers would not guarantee. The mutex of the network guards it, and is held while an event runs.
+// An eventQueue runs functions at their times. Those of one instant run in the order in which they
+// were added, which separate timers would not guarantee. The mutex of the network guards it, and is
+// held while an event runs.
 type eventQueue struct {
 	wake func() // takes the mutex and calls runDue
 

@@ -17,10 +17,12 @@ const (
 )
 
 const (
-	// shortestTimeout is added to the round trip for the first retransmission timeout, which then doubles.
+	// shortestTimeout is added to the round trip for the first retransmission timeout, which then
+	// doubles.
 	shortestTimeout = 200 * time.Millisecond
 	longestTimeout  = 2 * time.Minute
-	// maxTimeouts is after how many timeouts of one segment a connection is given up, which takes about 15 minutes.
+	// maxTimeouts is after how many timeouts of one segment a connection is given up, which takes
+	// about 15 minutes.
 	maxTimeouts = 15
 )
 
@@ -135,7 +137,8 @@ func (f *flow) transmit(s *segment) {
 		f.after(delay, func() { f.arrive(s) })
 		return
 	}
-	// Later segments show the loss a little more than a round trip later. Otherwise it takes a timeout.
+	// Later segments show the loss a little more than a round trip later. Otherwise it takes a
+	// timeout.
 	noticed, newestAcked := delay+f.latency()*3/2, max(f.newestAcked, s.offset)
 	f.after(noticed, func() {
 		if f.newestAcked > newestAcked {

@@ -20,11 +20,13 @@ const (
 
 // Resources are what a host has to work with. The zero value has no limits.
 type Resources struct {
-	// Rate is that of the upload, in bytes a second. Datagrams and the segments of all connections wait in one queue.
+	// Rate is that of the upload, in bytes a second. Datagrams and the segments of all connections
+	// wait in one queue.
 	Rate int
 	// Backlog is how much of that queue connections fill. A fair queue keeps it near zero.
 	Backlog time.Duration
-	// Latency is added to each path of the host, in both directions. If both ends have one, the longer counts.
+	// Latency is added to each path of the host, in both directions. If both ends have one, the
+	// longer counts.
 	Latency time.Duration
 	// Handling is the time that the host takes for each datagram or burst of segments that arrives.
 	Handling time.Duration
@@ -35,7 +37,8 @@ func (r Resources) String() string {
 	return fmt.Sprintf("%d kbit/s with a backlog of %v, a latency of %v, and %v for each packet", r.Rate/Kilobit, r.Backlog, r.Latency, r.Handling)
 }
 
-// Traffic counts what hosts have sent, including what was then dropped or lost, and what TCP has sent again.
+// Traffic counts what hosts have sent, including what was then dropped or lost, and what TCP has
+// sent again.
 type Traffic struct {
 	Packets   int
 	Payload   int // bytes without the headers of the packets
@@ -83,7 +86,8 @@ func (h *Host) SetZone(zone string) { h.locked(func() { h.zone = zone }) }
 // Limit replaces the resources of the host.
 func (h *Host) Limit(r Resources) { h.locked(func() { h.resources = r }) }
 
-// Pause holds back what arrives on connections for some time, as if the process were stopped. New connections still open.
+// Pause holds back what arrives on connections for some time, as if the process were stopped. New
+// connections still open.
 func (h *Host) Pause(d time.Duration) { h.locked(func() { h.resumes = time.Now().Add(d) }) }
 
 // PowerOff lets all packets from and to the host vanish, until the next call of [Host.Listen].
@@ -111,7 +115,8 @@ func (h *Host) count(to *Host, packets, payload int) {
 	}
 }
 
-// send passes some packets through the upload, and returns after how long the last of them arrives at another host.
+// send passes some packets through the upload, and returns after how long the last of them arrives
+// at another host.
 func (h *Host) send(to *Host, packets, payload int) time.Duration {
 	h.count(to, packets, payload)
 	wait := h.queueDelay()

@@ -20,20 +20,24 @@ const (
 //
 // The functions are never called concurrently, and must not call the network.
 type Conditions struct {
-	// Latency is the time from one host to another of the same zone, which is half of their round trip.
+	// Latency is the time from one host to another of the same zone, which is half of their round
+	// trip.
 	Latency time.Duration
 	// ZoneLatency takes its place between hosts of different zones.
 	ZoneLatency time.Duration
-	// DatagramLoss and SegmentLoss are the shares of UDP and TCP packets that are lost at random, from 0 to 1.
+	// DatagramLoss and SegmentLoss are the shares of UDP and TCP packets that are lost at random,
+	// from 0 to 1.
 	DatagramLoss, SegmentLoss float64
-	// Cut returns the protocols whose packets vanish on a path. A connection needs both directions. It may be nil.
+	// Cut returns the protocols whose packets vanish on a path. A connection needs both directions.
+	// It may be nil.
 	Cut func(from, to netip.AddrPort) Protocols
-	// Reject returns the error with which a firewall answers new connections on a path, or nil. Such a firewall also
-	// drops datagrams, and answers even if the path is cut. It may be nil.
+	// Reject returns the error with which a firewall answers new connections on a path, or nil.
+	// Such a firewall also drops datagrams, and answers even if the path is cut. It may be nil.
 	Reject func(from, to netip.AddrPort) error
 }
 
-// Cutting returns a function for [Conditions.Cut] that cuts some protocols on the paths that a rule selects.
+// Cutting returns a function for [Conditions.Cut] that cuts some protocols on the paths that a rule
+// selects.
 func Cutting(p Protocols, isCut func(from, to netip.AddrPort) bool) func(from, to netip.AddrPort) Protocols {
 	return func(from, to netip.AddrPort) Protocols {
 		if isCut(from, to) {
@@ -43,9 +47,11 @@ func Cutting(p Protocols, isCut func(from, to netip.AddrPort) bool) func(from, t
 	}
 }
 
-// A Network connects hosts. Its methods, and those of its hosts, sockets and connections, may be called concurrently.
+// A Network connects hosts. Its methods, and those of its hosts, sockets and connections, may be
+// called concurrently.
 type Network struct {
-	// mu guards everything in the network. It is released with unlock, which runs the events that are due.
+	// mu guards everything in the network. It is released with unlock, which runs the events that
+	// are due.
 	mu         sync.Mutex
 	conditions Conditions
 	random     *rand.Rand
@@ -69,7 +75,8 @@ func (n *Network) unlock() {
 	n.mu.Unlock()
 }
 
-// Change calls a function that changes the conditions. Packets that are on their way arrive as planned.
+// Change calls a function that changes the conditions. Packets that are on their way arrive as
+// planned.
 func (n *Network) Change(change func(*Conditions)) {
 	n.mu.Lock()
 	defer n.unlock()

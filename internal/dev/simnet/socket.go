@@ -11,10 +11,12 @@ import (
 	"time"
 )
 
-// maxWaiting is how many datagrams wait at a socket to be read, and how many connections to be accepted.
+// maxWaiting is how many datagrams wait at a socket to be read, and how many connections to be
+// accepted.
 const maxWaiting = 1024
 
-// A Socket is the UDP and TCP port of one process. It is a selkie.StreamTransport, and a tcp.Network.
+// A Socket is the UDP and TCP port of one process. It is a selkie.StreamTransport, and a
+// tcp.Network.
 type Socket struct {
 	host     *Host
 	received chan datagram
@@ -69,8 +71,8 @@ func (s *Socket) close() {
 	}
 }
 
-// Kill closes the port and all connections of the host, as the system does for a process that has crashed. Nothing that
-// the process does afterwards reaches the network.
+// Kill closes the port and all connections of the host, as the system does for a process that has
+// crashed. Nothing that the process does afterwards reaches the network.
 func (s *Socket) Kill() {
 	s.host.locked(func() {
 		s.close()
@@ -124,7 +126,8 @@ func (s *Socket) ReadFrom(b []byte) (int, netip.AddrPort, error) {
 	}
 }
 
-// Refused sends a datagram, and reports whether the other machine or its firewall answers that no process listens there.
+// Refused sends a datagram, and reports whether the other machine or its firewall answers that no
+// process listens there.
 func (s *Socket) Refused(ctx context.Context, b []byte, at netip.AddrPort) bool {
 	from, n := s.host, s.host.network
 	var roundTrip time.Duration
@@ -142,7 +145,8 @@ func (s *Socket) Refused(ctx context.Context, b []byte, at netip.AddrPort) bool 
 	return s.sleep(ctx, roundTrip) == nil && isRefused
 }
 
-// Dial opens a connection. The error wraps [syscall.ECONNREFUSED] if no process listens at the address.
+// Dial opens a connection. The error wraps [syscall.ECONNREFUSED] if no process listens at the
+// address.
 func (s *Socket) Dial(ctx context.Context, at netip.AddrPort) (net.Conn, error) {
 	to := s.host.network.Host(at)
 	s.host.locked(func() { s.host.sent.Dials++ })
@@ -161,7 +165,8 @@ func (s *Socket) Dial(ctx context.Context, at netip.AddrPort) (net.Conn, error) 
 	}
 }
 
-// shakeHands sends the first packet of a connection. It reports whether an answer will come, and after how long.
+// shakeHands sends the first packet of a connection. It reports whether an answer will come, and
+// after how long.
 func (s *Socket) shakeHands(to *Host) (roundTrip time.Duration, isAnswered bool) {
 	from, n := s.host, s.host.network
 	n.mu.Lock()
@@ -177,7 +182,8 @@ func (s *Socket) shakeHands(to *Host) (roundTrip time.Duration, isAnswered bool)
 	return roundTrip + to.send(from, 1, 0), !n.losesSegment(to, from)
 }
 
-// connect completes a handshake. The other side can accept the connection when the last packet of that has arrived.
+// connect completes a handshake. The other side can accept the connection when the last packet of
+// that has arrived.
 func (s *Socket) connect(to *Host) (net.Conn, error) {
 	from, n := s.host, s.host.network
 	n.mu.Lock()

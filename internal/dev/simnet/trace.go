@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A Trace summarises the packets that were sent on a network, including those that were then lost. Two runs with equal
-// traces have almost certainly sent the same.
+// A Trace summarises the packets that were sent on a network, including those that were then lost.
+// Two runs with equal traces have almost certainly sent the same.
 type Trace struct {
 	// Packets counts datagrams, attempts to connect, and bursts of segments.
 	Packets int
@@ -38,7 +38,8 @@ type tracer struct {
 	header []byte // is reused for each packet
 }
 
-// StartTrace makes the network hash every packet from now on. A network that does not call it spends no time on that.
+// StartTrace makes the network hash every packet from now on. A network that does not call it
+// spends no time on that.
 func (n *Network) StartTrace() {
 	n.mu.Lock()
 	defer n.unlock()

@@ -1,7 +1,9 @@
-// Package transcript runs tests that are text files of commands and their results, so that a change of behaviour is a diff.
+// Package transcript runs tests that are text files of commands and their results, so that a change
+// of behaviour is a diff.
 //
-// A line that begins with # is a comment, one that is indented by four spaces is a result, and any other line is a command.
-// With the flag -rewrite, a test writes its present results into the files.
+// A line that begins with # is a comment, one that is indented by four spaces is a result, and any
+// other line is a command. With the flag -rewrite, a test writes its present results into the
+// files.
 package transcript
 
 import (
@@ -22,7 +24,8 @@ var rewrite = flag.Bool("rewrite", false, "write the results into the transcript
 // An Interpreter carries out a command, and returns the lines of its result.
 type Interpreter func(words []string) []string
 
-// Run checks the files in a directory. Each gets an interpreter of its own, and runs in virtual time.
+// Run checks the files in a directory. Each gets an interpreter of its own, and runs in virtual
+// time.
 func Run(t *testing.T, dir string, start func(*testing.T) Interpreter) {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, "*.txt"))

@@ -20,7 +20,8 @@ func AnyCase(r *rand.Rand, word string) string {
 	return b.String()
 }
 
-// Save returns a file with the lines, among blanks and comments, with any end of lines and in any encoding.
+// Save returns a file with the lines, among blanks and comments, with any end of lines and in any
+// encoding.
 func Save(r *rand.Rand, lines ...string) []byte {
 	var all []string
 	for _, line := range lines {

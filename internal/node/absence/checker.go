@@ -24,9 +24,11 @@ type Checker struct {
 	// woke and wokeByWall are when the loop last woke, by the node's clock and by the wall clock.
 	woke       swim.Instant
 	wokeByWall time.Time
-	// deafUntil is the time until which packets are dropped, because they have waited since before a suspension.
+	// deafUntil is the time until which packets are dropped, because they have waited since before
+	// a suspension.
 	deafUntil swim.Instant
-	// listSince is when the node last lacked the member list. companySince is when it last lacked either the list or a peer.
+	// listSince is when the node last lacked the member list. companySince is when it last lacked
+	// either the list or a peer.
 	listSince, companySince swim.Instant
 	// returnedAt is when the latest inquiry began.
 	returnedAt swim.Instant
@@ -49,11 +51,13 @@ type Config struct {
 	Call func(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
 	// HasList reports whether the node has the member list of its cluster.
 	HasList func() bool
-	// Since returns when the member at an address entered its current state, or false if the node does not list it.
+	// Since returns when the member at an address entered its current state, or false if the node
+	// does not list it.
 	Since func(swim.Addr) (time.Time, bool)
 	// Unlist removes members that are no longer active from the node's list.
 	Unlist func([]swim.ID)
-	// Disown makes the node treat the given members as if other members, and not the node itself, had declared them down.
+	// Disown makes the node treat the given members as if other members, and not the node itself,
+	// had declared them down.
 	Disown func([]swim.ID)
 	// AskSeeds looks the seeds up again.
 	AskSeeds func()
@@ -69,7 +73,8 @@ func NewChecker(cfg Config) *Checker {
 	}
 }
 
-// An inquiry finds out what happened to the doubted members: those known before an absence and not confirmed since.
+// An inquiry finds out what happened to the doubted members: those known before an absence and not
+// confirmed since.
 type inquiry struct {
 	cancel context.CancelFunc
 	// witnesses are the members most recently heard from. They are asked about the doubted members.
@@ -77,16 +82,20 @@ type inquiry struct {
 	// isPending keeps the node unready until the first witness answers or the deadline passes.
 	isPending bool
 	deadline  swim.Instant
-	// crashedAmong holds the members that were active in the saved state if the node crashed. It is nil otherwise.
+	// crashedAmong holds the members that were active in the saved state if the node crashed. It is
+	// nil otherwise.
 	crashedAmong map[swim.ID]bool
 }
 
 const (
-	// A pause or a step of the wall clock counts as an absence if it exceeds suspensionPeriods protocol periods.
+	// A pause or a step of the wall clock counts as an absence if it exceeds suspensionPeriods
+	// protocol periods.
 	suspensionPeriods = 60
-	// patiencePeriods is how many protocol periods a node spends looking for a member to ask, and then waiting for its answer.
+	// patiencePeriods is how many protocol periods a node spends looking for a member to ask, and
+	// then waiting for its answer.
 	patiencePeriods = 5
-	// maxWitnesses limits how many members are asked at once for their member lists, or about the doubted members.
+	// maxWitnesses limits how many members are asked at once for their member lists, or about the
+	// doubted members.
 	maxWitnesses = 3
 )
 
@@ -105,8 +114,8 @@ func (c *Checker) Restored(hasLeft bool) {
 // Self returns the node's own record.
 func (c *Checker) Self() swim.Member[swim.ID] { return c.core.Self() }
 
-// State yields the records to save. The core leaves out the dismissed members, but those that the node lists as down
-// have to stay listed after another restart.
+// State yields the records to save. The core leaves out the dismissed members, but those that the
+// node lists as down have to stay listed after another restart.
 func (c *Checker) State() iter.Seq[swim.Update[swim.ID]] {
 	return func(yield func(swim.Update[swim.ID]) bool) {
 		saved := make(map[swim.ID]bool)
@@ -129,8 +138,9 @@ func (c *Checker) State() iter.Seq[swim.Update[swim.ID]] {
 	}
 }
 
-// Wake is called whenever the loop wakes, which it does at least once in a period, before it does anything else. It
-// notices a suspension by either clock, because the monotonic one stands still while a machine sleeps (rule A1).
+// Wake is called whenever the loop wakes, which it does at least once in a period, before it does
+// anything else. It notices a suspension by either clock, because the monotonic one stands still
+// while a machine sleeps (rule A1).
 func (c *Checker) Wake() {
 	now, wall := c.loop.Clock(), c.cfg.Now().Round(0)
 	paused := now.Sub(c.woke)
@@ -173,8 +183,8 @@ func (c *Checker) Heard(from swim.ID) {
 	q.witnesses = append(q.witnesses[max(0, len(q.witnesses)-maxWitnesses+1):], from)
 }
 
-// IsPending reports whether the node is about to learn which of its members still exist, and so should not rely on its
-// list yet (rule A5).
+// IsPending reports whether the node is about to learn which of its members still exist, and so
+// should not rely on its list yet (rule A5).
 func (c *Checker) IsPending() bool {
 	q := c.inquiry
 	if q == nil {
@@ -211,7 +221,8 @@ func (c *Checker) begin() {
 	})
 }
 
-// inquire waits while stale packets are dropped, finds witnesses and questions them. It must not run on the loop.
+// inquire waits while stale packets are dropped, finds witnesses and questions them. It must not
+// run on the loop.
 func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 	if deaf > 0 {
 		c.sleep(ctx, deaf)
@@ -226,7 +237,8 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 		return // Members on foca's wire cannot be asked, so only probes find the dead.
 	}
 	for pause := c.roundTrip; ; pause = min(2*pause, c.period) {
-		// A list usually confirms all members. But while a whole cluster starts, none may be complete for a long time.
+		// A list usually confirms all members. But while a whole cluster starts, none may be
+		// complete for a long time.
 		c.awaitFor(ctx, c.period, func() bool { return hasWitness() && !c.core.Reading() })
 		var witnesses []swim.ID
 		var hadList bool
@@ -238,14 +250,15 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 		if err != nil || c.runRound(ctx, q, witnesses, called) {
 			return
 		}
-		// Members that start together get the list at about the same time, and only then can they answer.
+		// Members that start together get the list at about the same time, and only then can they
+		// answer.
 		c.awaitFor(ctx, pause, func() bool { return !hadList && c.cfg.HasList() })
 		c.awaitMajority(ctx, q)
 	}
 }
 
-// awaitMajority waits while the node has declared all doubted members down and may be cut off. No witness could change
-// anything meanwhile.
+// awaitMajority waits while the node has declared all doubted members down and may be cut off. No
+// witness could change anything meanwhile.
 func (c *Checker) awaitMajority(ctx context.Context, q *inquiry) {
 	for ctx.Err() == nil {
 		isStranded := false

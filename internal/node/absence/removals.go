@@ -9,10 +9,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A removal is gossiped as the member's departure. Members do not compare their records of departures, so a node that lists
-// members as down asks whether it has missed a removal (rules A7 and A8).
+// A removal is gossiped as the member's departure. Members do not compare their records of
+// departures, so a node that lists members as down asks whether it has missed a removal (rules A7
+// and A8).
 
-// A review periodically asks whether the members that are down have left, and contacts removed members in case they still run.
+// A review periodically asks whether the members that are down have left, and contacts removed
+// members in case they still run.
 type review struct {
 	due     swim.Instant
 	pause   time.Duration
@@ -32,7 +34,8 @@ func (c *Checker) Remove(id swim.ID) error {
 	return c.core.Apply(slices.Values([]swim.Update[swim.ID]{{Member: m}}), true, c.loop.Outbox())
 }
 
-// Review runs a review if one is due: soon after an absence or the first failure, then at intervals that grow to a minute.
+// Review runs a review if one is due: soon after an absence or the first failure, then at intervals
+// that grow to a minute.
 func (c *Checker) Review() {
 	r, now := &c.review, c.loop.Clock()
 	if stats := c.core.Stats(); stats.Down+stats.Unconfirmed+len(r.removed) == 0 || c.loop.Wire().Foreign() {
@@ -70,7 +73,8 @@ func (c *Checker) Review() {
 	}
 }
 
-// askAboutDown asks a witness which of some members have left. After a failure, the next review asks another.
+// askAboutDown asks a witness which of some members have left. After a failure, the next review
+// asks another.
 func (c *Checker) askAboutDown(witness swim.ID, down []swim.Member[swim.ID]) {
 	const most = 64 // The question then fits into a datagram.
 	if theirs, err := c.cfg.Features.Of(c.loop.Context(), witness); err != nil || !theirs.Has(feature.Fates) {

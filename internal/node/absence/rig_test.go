@@ -18,8 +18,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A rig runs a checker on a loop that the test drives. Its core sends no probes, so only the checker
-// changes the members. They are called a, b, c and so on.
+// A rig runs a checker on a loop that the test drives. Its core sends no probes, so only the
+// checker changes the members. They are called a, b, c and so on.
 type rig struct {
 	*Checker
 	t   *testing.T

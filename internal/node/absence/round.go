@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has one round of an inquiry: it asks the witnesses, and draws the conclusions (rule A4).
+// This file has one round of an inquiry: it asks the witnesses, and draws the conclusions
+// (rule A4).
 
 // A standing says how much a node may conclude in one round.
 type standing uint8
@@ -132,7 +133,8 @@ func (c *Checker) askInTurn(ctx context.Context, q *inquiry, r round) (t testimo
 	return t
 }
 
-// conclude dismisses the members that a round has given up, and reports whether the inquiry is over.
+// conclude dismisses the members that a round has given up, and reports whether the inquiry is
+// over.
 func (c *Checker) conclude(q *inquiry, r round, t testimony) (isOver bool) {
 	haveLeft := len(t.unknown) > 0 && (r.standing == resumed || t.witness == r.elder)
 	c.dismissUnknown(t.unknown, haveLeft)
@@ -174,8 +176,8 @@ func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Membe
 	return all, nil
 }
 
-// askOlder asks a member of an older release for its list, and returns the fate of the members that are still doubted
-// afterwards. That list has all members that it knows or remembers.
+// askOlder asks a member of an older release for its list, and returns the fate of the members that
+// are still doubted afterwards. That list has all members that it knows or remembers.
 func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Time) fate {
 	if time.Since(called) >= c.forgetAfter {
 		return fateDoubted // The witness cannot say how long it has run, and our clock may be wrong.
@@ -188,8 +190,9 @@ func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Tim
 	return fateUnknown
 }
 
-// apply applies a witness's reports, and returns the members that the witness does not know. Reports that a member is down are
-// ignored unless trustsVerdicts is set, because the witness may be cut off together with this node.
+// apply applies a witness's reports, and returns the members that the witness does not know.
+// Reports that a member is down are ignored unless trustsVerdicts is set, because the witness may
+// be cut off together with this node.
 func (c *Checker) apply(members []swim.Member[swim.ID], reports []fateReport, trustsVerdicts bool) (unknown []swim.ID) {
 	var records, departures []swim.Update[swim.ID]
 	var misjudged []swim.ID
@@ -213,7 +216,8 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []fateReport, tr
 		}
 	}
 	c.loop.LogDropped(c.core.Apply(slices.Values(records), false, c.loop.Outbox()))
-	// Other members may have missed these departures too. They do not gossip about doubted members, so nobody corrects them.
+	// Other members may have missed these departures too. They do not gossip about doubted members,
+	// so nobody corrects them.
 	c.loop.LogDropped(c.core.Apply(slices.Values(departures), true, c.loop.Outbox()))
 	c.cfg.Disown(misjudged)
 	return unknown
@@ -223,8 +227,8 @@ func (c *Checker) hasActiveDoubts() bool {
 	return slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
 }
 
-// mayBeCutOff reports whether at least half of the members are still missing since the node crashed. It cannot tell a
-// power cut from a partition then, so it has to keep their endpoints.
+// mayBeCutOff reports whether at least half of the members are still missing since the node
+// crashed. It cannot tell a power cut from a partition then, so it has to keep their endpoints.
 func (c *Checker) mayBeCutOff(q *inquiry) bool {
 	doubted := 0
 	for m := range c.core.Doubted() {
@@ -241,8 +245,9 @@ func (c *Checker) mayBeCutOff(q *inquiry) bool {
 	return q.crashedAmong != nil && missing >= 1+c.core.NumActive()-doubted
 }
 
-// elder returns a member that would know if another one had failed since this node crashed, or zero. It has run since
-// before the crash, or for as long as members are remembered. After a power cut there is none.
+// elder returns a member that would know if another one had failed since this node crashed, or
+// zero. It has run since before the crash, or for as long as members are remembered. After a power
+// cut there is none.
 func (c *Checker) elder(q *inquiry) swim.ID {
 	if q.crashedAmong == nil {
 		return swim.ID{}
@@ -265,7 +270,8 @@ func (c *Checker) elder(q *inquiry) swim.ID {
 	return elder
 }
 
-// dismissMissing gives up on the members that have not returned since the node crashed. They stay listed as down.
+// dismissMissing gives up on the members that have not returned since the node crashed. They stay
+// listed as down.
 func (c *Checker) dismissMissing(q *inquiry) {
 	saved := slices.Collect(maps.Keys(q.crashedAmong))
 	for _, id := range saved {
@@ -274,7 +280,8 @@ func (c *Checker) dismissMissing(q *inquiry) {
 	c.cfg.Disown(saved)
 }
 
-// dismissUnknown dismisses the members that no witness knows, if still doubted. Unless haveLeft is set, they stay listed as down.
+// dismissUnknown dismisses the members that no witness knows, if still doubted. Unless haveLeft is
+// set, they stay listed as down.
 func (c *Checker) dismissUnknown(unknown []swim.ID, haveLeft bool) {
 	var dismissed []swim.ID
 	for _, id := range unknown {

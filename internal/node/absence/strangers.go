@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Both clocks of a virtual machine may stand still while it is suspended. It then learns of its absence only from the members
-// that have declared it down or forgotten it (rule A6).
+// Both clocks of a virtual machine may stand still while it is suspended. It then learns of its
+// absence only from the members that have declared it down or forgotten it (rule A6).
 //
 //	notice  number u64 | 0
 //	pong    number u64 | flags u8
@@ -25,7 +25,8 @@ const (
 	flagUnknown             // The receiver also does not know the sender. This flag comes only with flagDoubts.
 )
 
-// A stranger is a process that has run for a while, and that we have not had as a member for a long time.
+// A stranger is a process that has run for a while, and that we have not had as a member for a long
+// time.
 type stranger struct {
 	met    swim.Instant
 	isTold bool        // The stranger has answered the notice, or the notice has timed out.
@@ -33,14 +34,16 @@ type stranger struct {
 }
 
 const (
-	// joinedPeriods is for how many periods a node has to have the member list until it notices strangers.
+	// joinedPeriods is for how many periods a node has to have the member list until it notices
+	// strangers.
 	joinedPeriods = 10
 	// maxStrangers bounds Checker.strangers. Further strangers are admitted without a notice.
 	maxStrangers = 16
 	noticeTries  = 3
 )
 
-// hasHadList reports whether the node has had the member list and an active peer for at least the given number of periods.
+// hasHadList reports whether the node has had the member list and an active peer for at least the
+// given number of periods.
 func (c *Checker) hasHadList(periods time.Duration) bool {
 	return c.cfg.HasList() && c.core.NumActive() > 0 && c.loop.Clock().Sub(c.companySince) >= periods*c.period
 }
@@ -48,8 +51,8 @@ func (c *Checker) hasHadList(periods time.Duration) bool {
 // isSettled reports whether all members should know the node by now, even in a mass join.
 func (c *Checker) isSettled() bool { return c.hasHadList(suspensionPeriods) }
 
-// admitStranger sends a notice to the sender of a packet if that is a stranger. It reports false if the packet has to
-// wait for the answer.
+// admitStranger sends a notice to the sender of a packet if that is a stranger. It reports false if
+// the packet has to wait for the answer.
 func (c *Checker) admitStranger(p link.Packet) bool {
 	m, isKnown := c.core.Member(p.From.Addr())
 	if isKnown && (m.State != swim.Down || m.ID != p.From || !c.hasMissedItsVerdict(p)) {
@@ -73,7 +76,8 @@ func (c *Checker) admitStranger(p link.Packet) bool {
 // NoteDeclaredDown notes that the other members had declared this node down.
 func (c *Checker) NoteDeclaredDown() { c.rejoinedAt = c.loop.Clock() }
 
-// hasMissedItsVerdict reports whether the sender of a packet still acts as a member, although it has long been down.
+// hasMissedItsVerdict reports whether the sender of a packet still acts as a member, although it
+// has long been down.
 func (c *Checker) hasMissedItsVerdict(p link.Packet) bool {
 	if c.rejoinedAt != 0 && c.loop.Clock().Sub(c.rejoinedAt) < suspensionPeriods*c.period {
 		return false // This node was cut off, so it was wrong to declare other members down.
@@ -85,13 +89,15 @@ func (c *Checker) hasMissedItsVerdict(p link.Packet) bool {
 	return !isListed || time.Since(since) > suspensionPeriods*c.period
 }
 
-// isYoung reports whether a process has just started, judging by the timestamp in its identity. This only saves a round trip,
-// because a new process would answer that it has joined too recently to have been away.
+// isYoung reports whether a process has just started, judging by the timestamp in its identity.
+// This only saves a round trip, because a new process would answer that it has joined too recently
+// to have been away.
 func (c *Checker) isYoung(id swim.ID) bool {
 	return c.cfg.Now().Sub(time.UnixMilli(int64(min(id.Generation(), math.MaxInt64)))).Abs() < joinedPeriods*c.period
 }
 
-// strangerFor returns the entry of a stranger, and sends it the notice if the entry is new. It is nil if there is no room.
+// strangerFor returns the entry of a stranger, and sends it the notice if the entry is new. It is
+// nil if there is no room.
 func (c *Checker) strangerFor(id swim.ID) *stranger {
 	now := c.loop.Clock()
 	maps.DeleteFunc(c.strangers, func(_ swim.ID, s *stranger) bool { return s.isTold && now.Sub(s.met) > joinedPeriods*c.period })
@@ -104,7 +110,8 @@ func (c *Checker) strangerFor(id swim.ID) *stranger {
 	return s
 }
 
-// tell sends the notice to a stranger, on a goroutine of its own, and then decides about the packet that has waited.
+// tell sends the notice to a stranger, on a goroutine of its own, and then decides about the packet
+// that has waited.
 func (c *Checker) tell(to swim.ID, s *stranger) {
 	client := c.cfg.Client
 	reply, err := client.Repeat(c.loop.Context(), to, peer.Evenly(noticeTries, 2*c.roundTrip), func(number uint64) error {
@@ -133,8 +140,8 @@ func (c *Checker) tell(to swim.ID, s *stranger) {
 	}
 }
 
-// HandleNotice handles a notice that the sender has not listed this node for a long time. The notice starts no inquiry if this
-// node also lists the sender as down, as after a partition.
+// HandleNotice handles a notice that the sender has not listed this node for a long time. The
+// notice starts no inquiry if this node also lists the sender as down, as after a partition.
 func (c *Checker) HandleNotice(m link.Message) error {
 	if len(m.Body) < 8+1 || m.To.Addr() != c.core.Self().ID.Addr() {
 		return link.ErrMessage

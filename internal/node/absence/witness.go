@@ -11,12 +11,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file holds the client and the server side of the request that asks what happened to a list of members (rule A4).
+// This file holds the client and the server side of the request that asks what happened to a list
+// of members (rule A4).
 //
 //	question  forFates u8 | milliseconds since the return u64 | identity…
 //	answer    (fate u8 | version of the metadata uvarint)…
 
-// forFates is the first byte of the request, which identifies its type. Package replication uses the lower values.
+// forFates is the first byte of the request, which identifies its type. Package replication uses
+// the lower values.
 const forFates = 7
 
 // maxAsked is how many members one question names.
@@ -96,7 +98,8 @@ func readAnswer(answer []byte, count int) ([]fateReport, error) {
 	return reports, nil
 }
 
-// Answer answers the question of a member that has returned. Any goroutine but the loop may call it.
+// Answer answers the question of a member that has returned. Any goroutine but the loop may call
+// it.
 func (c *Checker) Answer(call []byte) (answer []byte, err error) {
 	q, err := readQuestion(call)
 	if err != nil {

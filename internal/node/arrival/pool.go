@@ -6,11 +6,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Notifications pools the slices that carry notifications from the protocol core to the node's published member list.
+// Notifications pools the slices that carry notifications from the protocol core to the node's
+// published member list.
 var Notifications Pool[swim.Notification[swim.ID]]
 
-// A Pool reuses the slices needed to publish membership changes. Allocating them each time would dominate the cost of a mass
-// join, and keeping them permanently would retain that join's peak memory.
+// A Pool reuses the slices needed to publish membership changes. Allocating them each time would
+// dominate the cost of a mass join, and keeping them permanently would retain that join's peak
+// memory.
 type Pool[T any] struct {
 	full  sync.Pool // It holds a *[]T for each free slice.
 	empty sync.Pool // It holds the pointers of lent slices, so that Put need not allocate.

@@ -1,4 +1,5 @@
-// Package arrival queues the notifications of the core until the node can publish them. Only the loop uses a queue.
+// Package arrival queues the notifications of the core until the node can publish them. Only the
+// loop uses a queue.
 package arrival
 
 import (
@@ -11,8 +12,8 @@ import (
 // longestArrival is the longest time that a new member is held back.
 const longestArrival = time.Second
 
-// A Queue holds back the notifications of new identities until their name and tags are known. A hash
-// ring or a load balancer cannot use a member without them.
+// A Queue holds back the notifications of new identities until their name and tags are known. A
+// hash ring or a load balancer cannot use a member without them.
 type Queue struct {
 	held   map[swim.Addr]*arrival
 	due    swim.Instant // no arrival expires before
@@ -28,7 +29,8 @@ type arrival struct {
 	until  swim.Instant
 }
 
-// Add queues a notification from the protocol core. incomplete says that the member's metadata has not arrived yet.
+// Add queues a notification from the protocol core. incomplete says that the member's metadata has
+// not arrived yet.
 func (a *Queue) Add(note swim.Notification[swim.ID], incomplete bool, now swim.Instant) {
 	at := note.Member.ID.Addr()
 	if note.Kind == swim.NotifyUpdated && a.Holds(at) {

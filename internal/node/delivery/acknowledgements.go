@@ -7,11 +7,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// acknowledgeAfter is how long a handler may take before the caller is told that its request has arrived. Without that,
-// the caller could not tell a slow handler from a full link or a lost datagram.
+// acknowledgeAfter is how long a handler may take before the caller is told that its request has
+// arrived. Without that, the caller could not tell a slow handler from a full link or a lost
+// datagram.
 const acknowledgeAfter = 5 * time.Millisecond
 
-// acknowledgements lists the requests that came in a datagram and have had no reply, oldest first. The loop owns it.
+// acknowledgements lists the requests that came in a datagram and have had no reply, oldest first.
+// The loop owns it.
 type acknowledgements []acknowledgement
 
 type acknowledgement struct {

@@ -12,7 +12,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// broadcasts turns the application's payloads into items, and the items of other members into messages.
+// broadcasts turns the application's payloads into items, and the items of other members into
+// messages.
 type broadcasts struct {
 	add     func(topic string, item []byte) error
 	queues  *queues
@@ -26,8 +27,9 @@ type broadcasts struct {
 //
 //	broadcastItem | tag 8 | origin | payload
 //
-// Gossip delivers an item many times, and duplicates are recognised by content. Release 0.2 uses a random tag, and this release
-// uses confirmedTag plus a counter. Items with confirmedTag are delivered by RPC, and gossiped only for older members.
+// Gossip delivers an item many times, and duplicates are recognised by content. Release 0.2 uses a
+// random tag, and this release uses confirmedTag plus a counter. Items with confirmedTag are
+// delivered by RPC, and gossiped only for older members.
 const (
 	broadcastItem = 1 // changes of maps have another first byte
 	broadcastHead = 1 + 8
@@ -58,8 +60,8 @@ func readBroadcast(item []byte) (origin swim.ID, payload []byte, ok bool) {
 	return link.ReadID(item[broadcastHead:])
 }
 
-// BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports false if the sender has
-// to try again. It returns nil if the topic has no inbox.
+// BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports
+// false if the sender has to try again. It returns nil if the topic has no inbox.
 func (d *Service) BroadcastReceiver(topic string) func(item []byte) bool {
 	waiting := d.queues.find(topic)
 	if waiting == nil {
@@ -74,8 +76,8 @@ func (d *Service) BroadcastReceiver(topic string) func(item []byte) bool {
 	}
 }
 
-// HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does. On foca's wire the item has no
-// origin, so its sender counts as the origin. The loop calls HandleGossip.
+// HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does. On foca's
+// wire the item has no origin, so its sender counts as the origin. The loop calls HandleGossip.
 func (d *Service) HandleGossip(item []byte, sender swim.ID) (swim.Key, bool, error) {
 	b := &d.broadcasts
 	self := d.core.Self().ID

@@ -52,7 +52,8 @@ func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
 }
 
 // A broadcast in the name of a member, true or not, blocks no other one.
-// Beside a member of release 0.2, a broadcast arrives in a call and also by gossip, in either order.
+// Beside a member of release 0.2, a broadcast arrives in a call and also by gossip, in either
+// order.
 func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
 	var item []byte
 	sender := broadcasts{maxItem: 100, add: func(_ string, added []byte) error {

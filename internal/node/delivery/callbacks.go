@@ -2,8 +2,9 @@ package delivery
 
 import "github.com/selkie-go/selkie/swim"
 
-// callbacks serves [Config.OnMessage] and [Config.OnBroadcast]. It has a queue of its own, so that a
-// message without a callback is left to [Service.Receive], or refused, and never confirmed and dropped.
+// callbacks serves [Config.OnMessage] and [Config.OnBroadcast]. It has a queue of its own, so that
+// a message without a callback is left to [Service.Receive], or refused, and never confirmed and
+// dropped.
 type callbacks struct {
 	onMessage   func(from swim.ID, payload []byte)
 	onBroadcast func(from swim.ID, key string, payload []byte)

@@ -23,7 +23,8 @@ func (x *exchange) unsent() []byte {
 	return x.payload
 }
 
-// send sends the message in a datagram if it fits, and over a stream if not, or if datagrams may be blocked.
+// send sends the message in a datagram if it fits, and over a stream if not, or if datagrams may be
+// blocked.
 func (x *exchange) send(ctx context.Context) error {
 	request, err := x.sendIfSmall(ctx)
 	if request == nil {
@@ -53,7 +54,8 @@ func (x *exchange) send(ctx context.Context) error {
 	return nil // After any other error, the message is sent again.
 }
 
-// sendIfSmall sends the next copy if it fits into a datagram. Otherwise it returns that copy's header.
+// sendIfSmall sends the next copy if it fits into a datagram. Otherwise it returns that copy's
+// header.
 func (x *exchange) sendIfSmall(ctx context.Context) (request []byte, err error) {
 	err = x.env.DoQuietly(func() (err error) {
 		request, err = x.open()
@@ -66,7 +68,8 @@ func (x *exchange) sendIfSmall(ctx context.Context) (request []byte, err error) 
 	return request, err
 }
 
-// await waits for a turn to use a stream, unless the member is gone first. Meanwhile it reminds the member to keep our answer.
+// await waits for a turn to use a stream, unless the member is gone first. Meanwhile it reminds the
+// member to keep our answer.
 func (x *exchange) await(ctx context.Context, t *turn) error {
 	reminders := time.NewTicker(quietTime / 2)
 	defer reminders.Stop()
@@ -93,8 +96,8 @@ func (x *exchange) await(ctx context.Context, t *turn) error {
 	}
 }
 
-// sendSmall sends a copy in a datagram, and perhaps another over a stream. That runs in the background, because on a lossy
-// path it can take longer than many datagrams. The loop calls it.
+// sendSmall sends a copy in a datagram, and perhaps another over a stream. That runs in the
+// background, because on a lossy path it can take longer than many datagrams. The loop calls it.
 func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 	message := slices.Concat(request, x.unsent())
 	triesStream := x.mayBeBlocked() && !x.isStreaming.Load()
@@ -112,20 +115,23 @@ func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 	})
 }
 
-// mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If other datagrams are
-// answered, a full queue is the likelier cause, to which a stream would only add.
+// mayBeBlocked reports whether so many datagrams were not answered that a stream has the better
+// chance. If other datagrams are answered, a full queue is the likelier cause, to which a stream
+// would only add.
 func (x *exchange) mayBeBlocked() bool {
 	return x.client.HasSecondWay() && x.silentPauses >= 2 && (x.unanswered >= 4 || !x.client.Repeats().AnswersDatagrams(x.to))
 }
 
-// countCopy counts a transmission. The first one expects no reply unless the member acknowledges requests.
+// countCopy counts a transmission. The first one expects no reply unless the member acknowledges
+// requests.
 func (x *exchange) countCopy() {
 	x.expectsReply = x.isAcknowledged || x.copies > 0
 	x.copies++
 	x.unanswered++
 }
 
-// question prepares a transmission over a stream. timeout limits both opening the stream and any later stall.
+// question prepares a transmission over a stream. timeout limits both opening the stream and any
+// later stall.
 func (x *exchange) question(head, payload []byte, timeout time.Duration) link.Question {
 	x.countCopy()
 	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, HasData: x.stage != fetching}
@@ -154,7 +160,8 @@ func (x *exchange) ask(ctx context.Context, question link.Question) error {
 	})
 }
 
-// endIfDown cancels a stream soon after its member is down or replaced. A member that has left may still be answering.
+// endIfDown cancels a stream soon after its member is down or replaced. A member that has left may
+// still be answering.
 func (x *exchange) endIfDown(ctx context.Context, cancel func()) *time.Timer {
 	return time.AfterFunc(maxResendAfter, func() {
 		x.env.DoIfOpen(func() {
@@ -177,8 +184,8 @@ func (x *exchange) checkMember() error {
 	return err
 }
 
-// open returns the next copy up to its payload. It delivers a message to ourselves at once, and returns
-// nil. The loop calls it.
+// open returns the next copy up to its payload. It delivers a message to ourselves at once, and
+// returns nil. The loop calls it.
 func (x *exchange) open() (request []byte, err error) {
 	r := x.client
 	self := x.core.Self().ID

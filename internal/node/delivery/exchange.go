@@ -15,16 +15,17 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An exchange repeats a message until it is confirmed, or a question until it is answered. It has the
-// format of [peer.Client], followed by its age and the payload. All copies have the same number. Once the
-// member has a question, the copies have only the number.
+// An exchange repeats a message until it is confirmed, or a question until it is answered. It has
+// the format of [peer.Client], followed by its age and the payload. All copies have the same
+// number. Once the member has a question, the copies have only the number.
 type exchange struct {
 	*Service
 	kind    link.Kind
 	topic   string
 	to      swim.ID
 	payload []byte
-	// isAcknowledged says that the member replies to the first copy without waiting for its handler.
+	// isAcknowledged says that the member replies to the first copy without waiting for its
+	// handler.
 	isAcknowledged bool
 	// isOurs says that the member is this node.
 	isOurs   bool
@@ -33,8 +34,8 @@ type exchange struct {
 	number  uint64
 	answers chan peer.Reply
 	stage   stage
-	// refusal is the member's reason for refusing one copy. It becomes the result unless another copy, which is still on
-	// its way, was accepted.
+	// refusal is the member's reason for refusing one copy. It becomes the result unless another
+	// copy, which is still on its way, was accepted.
 	refusal error
 
 	copies       int // This many copies were sent.
@@ -47,10 +48,12 @@ type exchange struct {
 	began       time.Time
 	sent        time.Time     // The latest datagram left at this time, which is zero before the first.
 	resendAfter time.Duration // The next copy follows after this pause.
-	// firstPause is the member's estimated retry time when the exchange began. Under packet loss, the late answers to other
-	// exchanges raise that estimate, which must not stretch the pauses of this one.
+	// firstPause is the member's estimated retry time when the exchange began. Under packet loss,
+	// the late answers to other exchanges raise that estimate, which must not stretch the pauses of
+	// this one.
 	firstPause time.Duration
-	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
+	// streamTime is for how long the stream of a message that does not fit into a datagram may
+	// stall.
 	streamTime time.Duration
 	roundTrip  time.Duration // This is the round-trip time from the protocol's configuration.
 }
@@ -63,14 +66,15 @@ const (
 	delivering stage = iota
 	// polling copies have only the number, and ask what has become of the payload.
 	polling
-	// fetching copies have only the number too, and travel over a stream because the answer is large.
+	// fetching copies have only the number too, and travel over a stream because the answer is
+	// large.
 	fetching
 )
 
 func (x *exchange) advance(to stage) { x.stage = max(x.stage, to) }
 
-// startTime is how long we wait for the owner of another node to call [Service.Receive], as its program
-// may have just started.
+// startTime is how long we wait for the owner of another node to call [Service.Receive], as its
+// program may have just started.
 const startTime = 2 * time.Second
 
 const (
@@ -110,8 +114,9 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 	return answer, err
 }
 
-// chooseKind adds the deadline to a request, unless the member is too old for that. It returns an error if the member cannot have
-// the topic, or does not announce its features in time: without the deadline, it could serve the request late.
+// chooseKind adds the deadline to a request, unless the member is too old for that. It returns an
+// error if the member cannot have the topic, or does not announce its features in time: without the
+// deadline, it could serve the request late.
 func (x *exchange) chooseKind(ctx context.Context) error {
 	if x.kind == link.KindPayload && x.topic == "" {
 		return nil // Every release accepts a message without a topic.
@@ -130,7 +135,8 @@ func (x *exchange) chooseKind(ctx context.Context) error {
 	return nil
 }
 
-// awaitFeatures returns the features of the member. If they are unknown, it asks for them until the context ends.
+// awaitFeatures returns the features of the member. If they are unknown, it asks for them until the
+// context ends.
 func (x *exchange) awaitFeatures(ctx context.Context) (feature.Set, error) {
 	for {
 		theirs, err := x.cfg.Features.Of(ctx, x.to)
@@ -245,7 +251,8 @@ func (x *exchange) timeOut() (more time.Duration, err error) {
 	x.silentPauses++
 	mayRepeat := !x.expectsReply || x.client.Repeats().Allow(x.to)
 	if !mayRepeat {
-		// Thousands of exchanges may be waiting, so each soon asks less often, and at a random time.
+		// Thousands of exchanges may be waiting, so each soon asks less often, and at a random
+		// time.
 		pause := max(x.firstPause, min(time.Since(x.began)/2, maxResendAfter))
 		return pause/2 + rand.N(pause), x.env.DoQuietly(x.checkMember)
 	}
@@ -256,7 +263,8 @@ func (x *exchange) timeOut() (more time.Duration, err error) {
 	return 0, errAgain
 }
 
-// longestPause returns the longest retry interval. A member that has the request must hear from us well within quietTime.
+// longestPause returns the longest retry interval. A member that has the request must hear from us
+// well within quietTime.
 func (x *exchange) longestPause() time.Duration {
 	if x.stage != delivering {
 		return min(max(x.firstPause, maxResendAfter, time.Since(x.began)/8), quietTime/2)

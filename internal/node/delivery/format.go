@@ -123,7 +123,8 @@ func readOutcome(b []byte) (result outcome, answer []byte) {
 	return outcome(b[0]), b[1:]
 }
 
-// isRefusal reports whether the receiver refused a copy without remembering it, and so may still accept another copy.
+// isRefusal reports whether the receiver refused a copy without remembering it, and so may still
+// accept another copy.
 func (o outcome) isRefusal() bool {
 	return o == outcomeFull || o == outcomeUnwanted || o == outcomeNoTopic
 }
@@ -149,7 +150,8 @@ func (o outcome) err(to swim.ID) error {
 	return link.ErrMessage
 }
 
-// A RefusedError is the answer of [Request.Refuse]. The public type RefusedError has the same fields.
+// A RefusedError is the answer of [Request.Refuse]. The public type RefusedError has the same
+// fields.
 type RefusedError struct {
 	By     swim.ID
 	Reason string
@@ -159,7 +161,8 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("selkie: refused by %v: %s", e.By.Addr(), e.Reason)
 }
 
-// An outcomeError says why a node did not take a message. It hides the text of its cause, which refers to packets.
+// An outcomeError says why a node did not take a message. It hides the text of its cause, which
+// refers to packets.
 type outcomeError struct {
 	by    swim.ID
 	why   string

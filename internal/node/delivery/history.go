@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A history remembers the outcomes of messages and requests, so that none is delivered twice, and an
-// answer that got lost is sent again.
+// A history remembers the outcomes of messages and requests, so that none is delivered twice, and
+// an answer that got lost is sent again.
 type history struct {
 	clock func() swim.Instant
 	past  map[messageNumber]*pastMessage
@@ -58,8 +58,9 @@ const (
 	quietTime = 5 * maxResendAfter
 	// A request whose sender has not asked for its answer for so long may be forgotten.
 	askTime = 10 * time.Second
-	// A message is forgotten when no copy of it has come for so long. That is longer than an encrypted session
-	// outlives its sender, so a first copy that was held back on the way is refused when its number is gone.
+	// A message is forgotten when no copy of it has come for so long. That is longer than an
+	// encrypted session outlives its sender, so a first copy that was held back on the way is
+	// refused when its number is gone.
 	pastTime = 24 * time.Hour
 	// The first copy of a message may have been quicker than a later one by so much.
 	maxDelay = 10 * time.Millisecond
@@ -98,8 +99,8 @@ func (h *history) add(id messageNumber, result outcome, answer []byte) {
 	h.trim()
 }
 
-// forget removes a message from h.past. A Go map grows under repeated inserts and deletes even if its length stays the same, so
-// the map is rebuilt periodically.
+// forget removes a message from h.past. A Go map grows under repeated inserts and deletes even if
+// its length stays the same, so the map is rebuilt periodically.
 func (h *history) forget(id messageNumber) {
 	delete(h.past, id)
 	h.deleted++
@@ -130,7 +131,8 @@ func (h *history) end(id messageNumber) {
 	}
 }
 
-// makeRoom reports whether an answer of size bytes can be kept. If need be, it releases answers that nobody asks for any more.
+// makeRoom reports whether an answer of size bytes can be kept. If need be, it releases answers
+// that nobody asks for any more.
 func (h *history) makeRoom(size int) bool {
 	owed := &h.byOutcome[outcomeOwed]
 	for owed.Len() > 0 && (owed.Len() >= maxPast || h.owedBytes+size > maxOwedBytes) {
@@ -163,7 +165,8 @@ type wakeUp struct {
 	timeout <-chan time.Time // The channel is nil if time alone changes nothing.
 }
 
-// wakeUpAt returns a wakeUp that fires when h.settled is next notified, or at the given time if that is in the future.
+// wakeUpAt returns a wakeUp that fires when h.settled is next notified, or at the given time if
+// that is in the future.
 func (h *history) wakeUpAt(at swim.Instant) wakeUp {
 	w := wakeUp{settled: h.settled.Next()}
 	if now := h.clock(); at > now && at != loop.Never {
@@ -182,7 +185,8 @@ func (w wakeUp) wait(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// quietAt returns when no caller counts as asking any more, unless one asks again or is downloading.
+// quietAt returns when no caller counts as asking any more, unless one asks again or is
+// downloading.
 func (h *history) quietAt() swim.Instant {
 	if latest := h.byOutcome[outcomeOwed].Back(); latest != nil {
 		return latest.Value.(*pastMessage).heard.Add(quietTime)
@@ -236,8 +240,8 @@ func (h *history) drop(all *list.List) {
 	}
 }
 
-// isNew reports whether an unknown message is too young to have been forgotten. Its age counts from the
-// first copy.
+// isNew reports whether an unknown message is too young to have been forgotten. Its age counts from
+// the first copy.
 func (h *history) isNew(age time.Duration) bool {
 	return age == 0 || h.clock().Sub(h.forgotten) > age+maxDelay
 }
@@ -260,7 +264,8 @@ func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
 	return loop.Never
 }
 
-// expire drops the answers that are due, and the messages older than pastTime, which are too small to need a timer.
+// expire drops the answers that are due, and the messages older than pastTime, which are too small
+// to need a timer.
 func (h *history) expire() {
 	now := h.clock()
 	for h.dueOf(outcomeOwed, answerTime) <= now {

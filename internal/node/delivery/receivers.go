@@ -8,12 +8,12 @@ import (
 	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
-// receiveGap is how long messages are still accepted after the last loop over [Service.Receive], as a
-// program may start one loop for each message.
+// receiveGap is how long messages are still accepted after the last loop over [Service.Receive], as
+// a program may start one loop for each message.
 const receiveGap = time.Second / 2
 
-// Receive passes the messages of an inbox to yield, until that returns false, the context ends or the node is closed.
-// It skips requests whose callers no longer wait.
+// Receive passes the messages of an inbox to yield, until that returns false, the context ends or
+// the node is closed. It skips requests whose callers no longer wait.
 func (d *Service) Receive(ctx context.Context, inbox *Inbox, yield func(Message) bool) {
 	inbox.enter()
 	defer inbox.exit()
@@ -34,7 +34,8 @@ func (w *Inbox) enter() {
 	w.receivers++
 }
 
-// exit notes the end of a call of Receive. Unless another call follows within receiveGap, the inbox refuses messages.
+// exit notes the end of a call of Receive. Unless another call follows within receiveGap, the inbox
+// refuses messages.
 func (w *Inbox) exit() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -71,7 +72,8 @@ func (w *Inbox) isMoving() bool {
 }
 
 // isLate reports whether a request is past its deadline or, while requests expire in the queue, has
-// spent half of its time there. Otherwise an overloaded handler would get only requests about to expire.
+// spent half of its time there. Otherwise an overloaded handler would get only requests about to
+// expire.
 func (w *Inbox) isLate(r *Request) bool {
 	if r.deadline.IsZero() {
 		return false

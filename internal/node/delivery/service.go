@@ -45,11 +45,12 @@ type Config struct {
 
 	// AddBroadcast queues an item for all other members. Any goroutine calls it.
 	AddBroadcast func(topic string, item []byte) error
-	// IsHeldBack reports whether a new member is still hidden from the application. Publish updates the member list that the
-	// application sees. Both are called on the loop.
+	// IsHeldBack reports whether a new member is still hidden from the application. Publish updates
+	// the member list that the application sees. Both are called on the loop.
 	IsHeldBack func(swim.Addr) bool
 	Publish    func()
-	// Inspect takes a request that the node answers itself, and returns false if it is busy. It is called on the loop.
+	// Inspect takes a request that the node answers itself, and returns false if it is busy. It is
+	// called on the loop.
 	Inspect func(Message) bool
 
 	// OnMessage and OnBroadcast take payloads in place of the default inbox, unless they are nil.
@@ -82,7 +83,8 @@ func (d *Service) Start() {
 	}
 }
 
-// Inbox returns the inbox of a topic, and creates it if necessary. The empty name stands for the default inbox.
+// Inbox returns the inbox of a topic, and creates it if necessary. The empty name stands for the
+// default inbox.
 func (d *Service) Inbox(topic string) (*Inbox, error) {
 	switch {
 	case topic == "":
@@ -104,7 +106,8 @@ func (d *Service) Request(ctx context.Context, topic string, to swim.ID, questio
 	return d.exchange(ctx, link.KindQuestion, topic, to, question)
 }
 
-// HandleDatagram handles a message or request that came in a datagram, and sends its outcome if there is one yet.
+// HandleDatagram handles a message or request that came in a datagram, and sends its outcome if
+// there is one yet.
 func (d *Service) HandleDatagram(m link.Message) error {
 	outcome, err := d.deliver(m, arrival{room: d.client.MaxBody()})
 	if outcome != nil {
@@ -113,7 +116,8 @@ func (d *Service) HandleDatagram(m link.Message) error {
 	return err
 }
 
-// HandleStream returns the outcome of a message or request that came over a stream. transit is how long it took to arrive.
+// HandleStream returns the outcome of a message or request that came over a stream. transit is how
+// long it took to arrive.
 func (d *Service) HandleStream(m link.Message, transit time.Duration) ([]byte, error) {
 	return d.deliver(m, arrival{anyRoom, transit})
 }
@@ -121,7 +125,8 @@ func (d *Service) HandleStream(m link.Message, transit time.Duration) ([]byte, e
 // Due returns when to call Expire.
 func (d *Service) Due() swim.Instant { return min(d.history.due(), d.acknowledgements.due()) }
 
-// Expire drops the answers that nobody has asked for in time, and acknowledges the requests whose handlers are slow.
+// Expire drops the answers that nobody has asked for in time, and acknowledges the requests whose
+// handlers are slow.
 func (d *Service) Expire() {
 	d.history.expire()
 	d.acknowledge()
@@ -156,8 +161,8 @@ type arrival struct {
 	transit time.Duration // The message took this long from its first byte to its last.
 }
 
-// accept handles a direct message, a request, or a query for the outcome of a request. It returns the
-// body of the answer. The first datagram of a request gets no answer yet.
+// accept handles a direct message, a request, or a query for the outcome of a request. It returns
+// the body of the answer. The first datagram of a request gets no answer yet.
 func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byte, by arrival) ([]byte, error) {
 	id := messageNumber{from.Addr(), number}
 	result, answer, known := d.history.find(id)
@@ -264,10 +269,12 @@ const secondTry = 100 * time.Millisecond
 // Respond answers the request. On a nil request it returns an error.
 func (r *Request) Respond(answer []byte) error { return r.respond(answerGiven, answer) }
 
-// Refuse rejects the request, and sends the reason to the caller. On a nil request it returns an error.
+// Refuse rejects the request, and sends the reason to the caller. On a nil request it returns an
+// error.
 func (r *Request) Refuse(reason string) error { return r.respond(answerRefused, []byte(reason)) }
 
-// Deadline returns when the caller stops waiting. It returns false if that is unknown, or the request is nil.
+// Deadline returns when the caller stops waiting. It returns false if that is unknown, or the
+// request is nil.
 func (r *Request) Deadline() (time.Time, bool) {
 	if r == nil {
 		return time.Time{}, false
@@ -292,7 +299,8 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	}
 }
 
-// offer stores and sends an encoded answer. If the history has no room for it yet, offer returns when to retry.
+// offer stores and sends an encoded answer. If the history has no room for it yet, offer returns
+// when to retry.
 func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 	body := outcome[outcomeSize:] // The body begins with the kind of the answer.
 	err = r.env.DoQuietly(func() error {
@@ -329,7 +337,8 @@ func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 	return retry, err
 }
 
-// checkPresence returns an error if this node has left or Leave no longer waits for answers, so the answer may not arrive.
+// checkPresence returns an error if this node has left or Leave no longer waits for answers, so the
+// answer may not arrive.
 func (r *Request) checkPresence() error {
 	if self := r.core.Self(); r.from != self.ID && (self.State == swim.Left || (r.hasHandedOver && r.cfg.Self.IsLeaving())) {
 		return fmt.Errorf("selkie: %w", swim.ErrLeft)
@@ -361,7 +370,8 @@ var (
 	errAnswered  = errors.New("selkie: the request was answered before")
 )
 
-// deliver hands a message to the application, and returns the body of the answer, or nil if there is none yet.
+// deliver hands a message to the application, and returns the body of the answer, or nil if there
+// is none yet.
 func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error) {
 	number, rest, err := d.client.Open(m, d.cfg.IsHeldBack(m.From.Addr()))
 	if self := d.core.Self().ID; errors.Is(err, peer.ErrNotMember) && m.To != self && m.To.Addr() == self.Addr() {

@@ -7,9 +7,9 @@ import (
 	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
-// A Download is a stream that carries the outcome of a request. The caller does not poll during a download, but counts as
-// waiting. A quick answer returns over the stream that brought the request. Otherwise a datagram announces the answer, and the
-// caller fetches it.
+// A Download is a stream that carries the outcome of a request. The caller does not poll during a
+// download, but counts as waiting. A quick answer returns over the stream that brought the request.
+// Otherwise a datagram announces the answer, and the caller fetches it.
 type Download struct {
 	*Service
 	past    *pastMessage
@@ -20,8 +20,8 @@ type Download struct {
 // quickAnswer is how long the stream that brought a request waits for the handler's answer.
 const quickAnswer = 50 * time.Millisecond
 
-// BeginDownload returns nil unless a message is about a known request. Only the first copy of a question may
-// wait for its answer. The loop calls it.
+// BeginDownload returns nil unless a message is about a known request. Only the first copy of a
+// question may wait for its answer. The loop calls it.
 func (d *Service) BeginDownload(m link.Message, mayWait bool) *Download {
 	number, _, _, ok := peer.ReadRequest(m.Body)
 	p := d.history.past[messageNumber{m.From.Addr(), number}]
@@ -60,7 +60,8 @@ func (w *Download) AwaitAnswer() (outcome []byte) {
 	return outcome
 }
 
-// End ends a download, which may be nil. After a long download, it notes that the caller still wants the answer.
+// End ends a download, which may be nil. After a long download, it notes that the caller still
+// wants the answer.
 func (w *Download) End() {
 	if w == nil {
 		return

@@ -8,9 +8,10 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// turns limits how many streams carry large messages and answers at once. A member accepts only so many connections, and
-// each new one costs a handshake, so a burst is quicker if it shares a few. The limits are fixed, and nothing here remembers
-// an outage. Its methods may be called concurrently.
+// turns limits how many streams carry large messages and answers at once. A member accepts only so
+// many connections, and each new one costs a handshake, so a burst is quicker if it shares a few.
+// The limits are fixed, and nothing here remembers an outage. Its methods may be called
+// concurrently.
 type turns struct {
 	mu      sync.Mutex
 	lines   map[swim.Addr]*line // Only members with running streams have a line.
@@ -18,16 +19,19 @@ type turns struct {
 }
 
 const (
-	// maxRunning is how many streams may run for all members together. It is half of what one member accepts.
+	// maxRunning is how many streams may run for all members together. It is half of what one
+	// member accepts.
 	maxRunning = 128
-	// Beyond maxRunning, each member still gets an equal share and at least leastShare, so a silent member blocks no others.
+	// Beyond maxRunning, each member still gets an equal share and at least leastShare, so a silent
+	// member blocks no others.
 	leastShare = 8
 )
 
 // A line queues the turns for streams to one member.
 type line struct {
 	running int
-	// These lists have the turns that wait, the oldest first. The turns in late have used up half of their time.
+	// These lists have the turns that wait, the oldest first. The turns in late have used up half
+	// of their time.
 	timely, late list.List
 }
 
@@ -70,7 +74,8 @@ func (ts *turns) hasRoom(l *line) bool {
 	return ts.running < maxRunning || l.running < max(maxRunning/len(ts.lines), leastShare)
 }
 
-// end gives up a turn, whether it was granted or not. isStreamLost says that its stream cannot be used again.
+// end gives up a turn, whether it was granted or not. isStreamLost says that its stream cannot be
+// used again.
 func (ts *turns) end(t *turn, isStreamLost bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -95,9 +100,9 @@ func (ts *turns) end(t *turn, isStreamLost bool) {
 
 // next returns the turn to grant. The line must not be empty.
 //
-// If the oldest always went first, each would begin just before its deadline once the line is long. Its caller would give
-// up and close the stream, and the line would never get shorter. Late turns therefore wait for all others, and the newest
-// goes first if it needs the time to open a stream.
+// If the oldest always went first, each would begin just before its deadline once the line is long.
+// Its caller would give up and close the stream, and the line would never get shorter. Late turns
+// therefore wait for all others, and the newest goes first if it needs the time to open a stream.
 func (l *line) next(needsNewStream bool) *turn {
 	for first := l.timely.Front(); first != nil; first = l.timely.Front() {
 		t := first.Value.(*turn)
@@ -115,7 +120,8 @@ func (l *line) next(needsNewStream bool) *turn {
 	return l.late.Back().Value.(*turn)
 }
 
-// moveTo moves the turn to the end of a list. If to is nil, it only removes the turn from its current list.
+// moveTo moves the turn to the end of a list. If to is nil, it only removes the turn from its
+// current list.
 func (t *turn) moveTo(to *list.List) {
 	if t.list != nil {
 		t.list.Remove(t.place)

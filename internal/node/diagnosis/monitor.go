@@ -51,10 +51,12 @@ func (d *Monitor) Heard(from swim.Addr) {
 	d.heard = d.ran
 }
 
-// LastHeard returns the approximate time of the latest packet from any member, or zero if none has arrived.
+// LastHeard returns the approximate time of the latest packet from any member, or zero if none has
+// arrived.
 func (d *Monitor) LastHeard() time.Time { return d.heard }
 
-// MalformedPacket records a sender whose datagram had the right cluster name and encryption key, but could not be parsed.
+// MalformedPacket records a sender whose datagram had the right cluster name and encryption key,
+// but could not be parsed.
 func (d *Monitor) MalformedPacket(from netip.AddrPort) {
 	d.refusals.add(from, identity.OtherVersion, sealed.KeyID{})
 }
@@ -180,9 +182,9 @@ type heardMember struct {
 const (
 	// minSilent is how many members have to fall silent together.
 	minSilent = 3
-	// silentRounds is after how many rounds without a packet a member counts as silent. Members fell
-	// silent together if their last packets are no further apart. In a cluster of four, a packet of
-	// each member comes every five rounds.
+	// silentRounds is after how many rounds without a packet a member counts as silent. Members
+	// fell silent together if their last packets are no further apart. In a cluster of four, a
+	// packet of each member comes every five rounds.
 	silentRounds = 10
 )
 
@@ -222,5 +224,6 @@ func (i *isolation) next(left func(swim.Addr) bool) bool {
 	return true
 }
 
-// RefusedSenders returns the addresses whose packets were lately refused because of their configuration.
+// RefusedSenders returns the addresses whose packets were lately refused because of their
+// configuration.
 func (d *Monitor) RefusedSenders() []netip.AddrPort { return d.refusals.senders }

@@ -17,15 +17,16 @@ import (
 
 // This file asks the addresses that a source has given, by datagram and over streams.
 
-// An address that has not answered is asked again after firstSeedRetry, and after twice that time also over a stream. The
-// interval grows up to maxRetry, or to maxJoinRetry while a call of Join or a strict bootstrap waits.
+// An address that has not answered is asked again after firstSeedRetry, and after twice that time
+// also over a stream. The interval grows up to maxRetry, or to maxJoinRetry while a call of Join or
+// a strict bootstrap waits.
 const (
 	firstSeedRetry = 100 * time.Millisecond // A seed that restarts with us must be found within our grace period.
 	maxJoinRetry   = 4 * time.Second
 )
 
-// ask begins to ask which member is at an address. It ends when that member is active. Outside Join it
-// also ends when any member was heard, and the maps are complete.
+// ask begins to ask which member is at an address. It ends when that member is active. Outside Join
+// it also ends when any member was heard, and the maps are complete.
 func (d *Finder) ask(s *source, c *seedset.Contact) {
 	c.IsBeyondLoopback = isLoopback(d.core.Self().ID) && !isLoopback(c.ID)
 	if d.loop.Wire().Foreign() {
@@ -77,8 +78,8 @@ func (d *Finder) wait(s *source, c *seedset.Contact, round context.Context) (ope
 	return open
 }
 
-// askByDatagram asks an address in datagrams, again and again. An answer ends a request but not the asking, because
-// the member may still fail to let us in.
+// askByDatagram asks an address in datagrams, again and again. An answer ends a request but not the
+// asking, because the member may still fail to let us in.
 func (d *Finder) askByDatagram(s *source, c *seedset.Contact) {
 	schedule := d.schedule(s, c)
 	for {
@@ -93,8 +94,8 @@ func (d *Finder) askByDatagram(s *source, c *seedset.Contact) {
 	}
 }
 
-// schedule returns the rounds in which an address is asked by datagrams. Each range over it continues after the
-// round in which the last one ended.
+// schedule returns the rounds in which an address is asked by datagrams. Each range over it
+// continues after the round in which the last one ended.
 func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 	wait := firstSeedRetry
 	var end time.Time // end is when the current round ends. It is zero before the first round.
@@ -120,7 +121,8 @@ func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 // handleAnswer notes which member answered at an address, and asks it to let us in.
 func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	self := d.core.Self().ID
-	// A member with our address but a generation that we never used is a second process advertising the same address.
+	// A member with our address but a generation that we never used is a second process advertising
+	// the same address.
 	c.Member = member
 	c.IsSelf = member.Addr() == self.Addr() && d.cfg.WasOurs(member.Generation())
 	c.Answer(nil) // An earlier refusal no longer shows that nobody runs at the address.
@@ -156,8 +158,8 @@ func (d *Finder) askByStreams(s *source, c *seedset.Contact) {
 	}
 }
 
-// isMerelySlow reports whether a seed that has not let us in after some wait has answered, and needs no stream yet. In a
-// mass join, the seed is the busiest member.
+// isMerelySlow reports whether a seed that has not let us in after some wait has answered, and
+// needs no stream yet. In a mass join, the seed is the busiest member.
 func (d *Finder) isMerelySlow(s *source, c *seedset.Contact, wait time.Duration) (is bool) {
 	d.during(s, func() {
 		is = c.Member != (swim.ID{}) && wait < min(d.requests.RoundTrips().StreamTime(c.Member), maxJoinRetry)

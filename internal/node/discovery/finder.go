@@ -22,8 +22,8 @@ import (
 var ErrNoSeed = errors.New("selkie: no seed answered")
 
 // Finder finds members to join. It asks the sources of seeds, looks up the names that they return,
-// and asks which member is at each address. The loop owns the fields. It calls all methods that do not
-// wait for an answer.
+// and asks which member is at each address. The loop owns the fields. It calls all methods that do
+// not wait for an answer.
 type Finder struct {
 	cfg      Config
 	loop     *loop.Loop
@@ -53,10 +53,12 @@ type Config struct {
 	IsOnAll     bool // The transport is bound to all addresses of the machine.
 	IsStrict    bool // The node starts a cluster only if its seeds prove that none exists.
 
-	// HasMaps reports whether the node has copied the cluster's replicated maps or started a new cluster. Until then, seeds are
-	// queried even after one has answered. Any goroutine may call it.
+	// HasMaps reports whether the node has copied the cluster's replicated maps or started a new
+	// cluster. Until then, seeds are queried even after one has answered. Any goroutine may call
+	// it.
 	HasMaps func() bool
-	// WasOurs reports whether this process has used the given generation. WasOurs, Found and FoundOwn are called on the loop.
+	// WasOurs reports whether this process has used the given generation. WasOurs, Found and
+	// FoundOwn are called on the loop.
 	WasOurs func(generation uint64) bool
 	// Found is called for each member that answers at a seed address.
 	Found func(seed netip.AddrPort, member swim.ID)
@@ -73,8 +75,8 @@ func NewFinder(cfg Config) *Finder {
 	}
 }
 
-// Start begins to ask the first seeds and sources, which must be valid. It has to be called before the loop runs, or
-// the node would conclude that it has no seeds.
+// Start begins to ask the first seeds and sources, which must be valid. It has to be called before
+// the loop runs, or the node would conclude that it has no seeds.
 func (d *Finder) Start(seeds []string, sources []Source) {
 	first, _ := sourcesOf(seeds, sources, d.cfg.IsStrict)
 	d.useSources(first)
@@ -180,8 +182,8 @@ func (d *Finder) isFound(c *seedset.Contact) bool {
 
 func (d *Finder) hasMemberAt(at swim.Addr) bool { return d.loop.IsActiveAt(at) && d.heard }
 
-// lookUp finds the addresses of a host, and begins to ask each address that leads to no member yet. It
-// has a goroutine of its own.
+// lookUp finds the addresses of a host, and begins to ask each address that leads to no member yet.
+// It has a goroutine of its own.
 func (d *Finder) lookUp(s *source, h *seedset.Host) {
 	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
 	defer cancel()
@@ -237,7 +239,8 @@ func (d *Finder) AskNow() {
 }
 
 // addresses looks up a "host:port", and returns an identity of generation 0 for each address,
-// which stands for any generation. Our own address is not among them: listsSelf says whether it was found.
+// which stands for any generation. Our own address is not among them: listsSelf says whether it was
+// found.
 func (d *Finder) addresses(ctx context.Context, hostport string) (ids []swim.ID, listsSelf bool, err error) {
 	var self swim.ID
 	if err := d.loop.Do(func() { self = d.core.Self().ID }); err != nil {

@@ -18,7 +18,8 @@ type Join struct {
 	news    chan struct{}
 }
 
-// NewJoin prepares a search through seeds. It logs the seeds that are malformed, and returns an error if all of them are.
+// NewJoin prepares a search through seeds. It logs the seeds that are malformed, and returns an
+// error if all of them are.
 func (d *Finder) NewJoin(seeds []string) (*Join, error) {
 	if len(seeds) == 0 {
 		return nil, fmt.Errorf("%w: none was given", ErrNoSeed)
@@ -45,15 +46,15 @@ func (j *Join) End() { j.finder.loop.DoIfOpen(func() { j.finder.endJoin(j.source
 // Changed returns a channel that gets a signal when something was learnt about a seed.
 func (j *Join) Changed() <-chan struct{} { return j.news }
 
-// Member returns a member that has answered and let us in, or the zero identity. It returns an error if there is no
-// address to ask and none will come.
+// Member returns a member that has answered and let us in, or the zero identity. It returns an
+// error if there is no address to ask and none will come.
 func (j *Join) Member() (swim.ID, error) { return j.finder.checkJoin(j.sources, j.began) }
 
 // Err returns the error for a search that a context has ended, with a likely reason for each seed.
 func (j *Join) Err(cause error) error { return j.finder.noSeed(j.sources, j.began, cause) }
 
-// checkJoin returns a member that has answered a call of Join and let us in, if there is one. It returns an
-// error if there is no address to ask and none will come.
+// checkJoin returns a member that has answered a call of Join and let us in, if there is one. It
+// returns an error if there is no address to ask and none will come.
 func (d *Finder) checkJoin(sources []*source, began time.Time) (seed swim.ID, err error) {
 	asked := false
 	d.loop.DoIfOpen(func() {
@@ -94,7 +95,8 @@ type noSeedError struct {
 	retried []string
 }
 
-// Retried returns the addresses that the node keeps asking. The admin API finds the method through an interface.
+// Retried returns the addresses that the node keeps asking. The admin API finds the method through
+// an interface.
 func (e *noSeedError) Retried() []string { return e.retried }
 
 func (e *noSeedError) Error() string { return e.text }

@@ -21,7 +21,8 @@ func ValidateSeeds(seeds []string, sources []Source, isStrict bool) error {
 
 // sourcesOf checks seeds and sources. A seed becomes a source that always returns it.
 func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, error) {
-	// A list of only empty seeds is refused below, because it may come from a variable that is not set.
+	// A list of only empty seeds is refused below, because it may come from a variable that is not
+	// set.
 	if given := slices.DeleteFunc(slices.Clone(seeds), isBlank); len(given)+len(sources) > 0 {
 		seeds = given
 	}
@@ -30,7 +31,8 @@ func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, erro
 	}
 	var all []*source
 	for _, seed := range seeds {
-		// An invalid host name is treated like a failed lookup, so that it does not stop the other seeds.
+		// An invalid host name is treated like a failed lookup, so that it does not stop the other
+		// seeds.
 		if _, err := input.ParseSeed(seed); err != nil && !errors.Is(err, input.ErrName) {
 			return nil, fmt.Errorf("Seeds: %w", err)
 		}

@@ -42,12 +42,14 @@ func setOf(sources []*source) seedset.Set {
 
 func (d *Finder) seeds() []swim.ID { return setOf(d.lasting()).Seeds() }
 
-// ExplainFruitless lists the seed sources that returned no address, each with the reason. It returns "" if there are none.
+// ExplainFruitless lists the seed sources that returned no address, each with the reason. It
+// returns "" if there are none.
 func (d *Finder) ExplainFruitless() string {
 	return setOf(d.lasting()).Fruitless(d.loop.Clock()).String()
 }
 
-// Check verifies that the seed addresses are within their limit, and that the protocol core has the current seeds.
+// Check verifies that the seed addresses are within their limit, and that the protocol core has the
+// current seeds.
 func (d *Finder) Check() error {
 	if !slices.Equal(d.seeds(), d.coreSeeds) {
 		return loop.Violation("the seeds are %v, and the core has %v", d.seeds(), d.coreSeeds)
@@ -96,7 +98,8 @@ func lookupSeed(ctx context.Context, seed string, self netip.AddrPort) (found []
 	return found, nil
 }
 
-// usableSeeds returns at most MaxSeeds well-formed seeds. It logs the malformed seeds, or returns an error if all are malformed.
+// usableSeeds returns at most MaxSeeds well-formed seeds. It logs the malformed seeds, or returns
+// an error if all are malformed.
 func usableSeeds(seeds []string, log *slog.Logger) ([]string, error) {
 	var list input.SeedList
 	for _, seed := range seeds {

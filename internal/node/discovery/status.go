@@ -17,7 +17,8 @@ import (
 
 func (d *Finder) status() *seedset.Status { return setOf(d.lasting()).Status(d.loop.Clock()) }
 
-// IsSearching reports whether a seed still has time to answer, or a strict bootstrap still lacks proof that no cluster exists.
+// IsSearching reports whether a seed still has time to answer, or a strict bootstrap still lacks
+// proof that no cluster exists.
 func (d *Finder) IsSearching() bool {
 	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || (d.cfg.IsStrict && !d.missingProof().IsEmpty())
 }
@@ -25,11 +26,12 @@ func (d *Finder) IsSearching() bool {
 // HasHeard reports whether the core has accepted a packet of any member.
 func (d *Finder) HasHeard() bool { return d.heard }
 
-// IsLooking reports whether the node has a seed other than itself, or a source of seeds that has given none.
+// IsLooking reports whether the node has a seed other than itself, or a source of seeds that has
+// given none.
 func (d *Finder) IsLooking() bool { return !d.status().IsEmpty() || d.ExplainFruitless() != "" }
 
-// HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long enough. If time alone
-// may change that, until says when, and is otherwise never.
+// HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long
+// enough. If time alone may change that, until says when, and is otherwise never.
 func (d *Finder) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
 	status := d.status()
 	if status.IsWaiting {
@@ -66,16 +68,18 @@ func (d *Finder) missingProof() *seedset.Status {
 	return setOf(d.lasting()).MissingProof(d.core.Self().ID.Addr(), d.isFound)
 }
 
-// isBootstrapping reports whether a strict bootstrap has yet to join or start a cluster. Any goroutine may call it.
+// isBootstrapping reports whether a strict bootstrap has yet to join or start a cluster. Any
+// goroutine may call it.
 func (d *Finder) isBootstrapping() bool { return d.cfg.IsStrict && !d.cfg.HasMaps() }
 
-// isAccountedFor reports whether a strict bootstrap can skip an address because an active member has it. This lets a long list be
-// checked with a limited number of contacts.
+// isAccountedFor reports whether a strict bootstrap can skip an address because an active member
+// has it. This lets a long list be checked with a limited number of contacts.
 func (d *Finder) isAccountedFor(at swim.ID) bool {
 	return d.isBootstrapping() && d.hasMemberAt(at.Addr())
 }
 
-// isNameAccountedFor reports whether a strict bootstrap can skip a seed because it is the IP address of an active member.
+// isNameAccountedFor reports whether a strict bootstrap can skip a seed because it is the IP
+// address of an active member.
 func (d *Finder) isNameAccountedFor(seed string) bool {
 	if !d.isBootstrapping() {
 		return false
@@ -97,7 +101,8 @@ func (d *Finder) awaitSeed(s *source) {
 	}
 }
 
-// CheckSeeds raises or clears the NoSeed problem, which says that no cluster was found through the seeds.
+// CheckSeeds raises or clears the NoSeed problem, which says that no cluster was found through the
+// seeds.
 func (d *Finder) CheckSeeds() {
 	now := d.loop.Clock()
 	var cause concern.Concern
@@ -108,7 +113,8 @@ func (d *Finder) CheckSeeds() {
 			cause = d.kindOf(t).With(d.ExplainMissingProof())
 		}
 	case d.heard, len(d.lasting()) == len(d.sources) && !d.MayHideCluster():
-		// The problem ends, because the node has found a member, or is the first member while no call of Join waits.
+		// The problem ends, because the node has found a member, or is the first member while no
+		// call of Join waits.
 	case slices.ContainsFunc(d.sources, late):
 		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
 			cause = d.kindOf(t).With("no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t))
@@ -158,8 +164,8 @@ func (d *Finder) explain(t *seedset.Status) string {
 	return text
 }
 
-// otherSource returns the source address of our packets to a seed, if that address may explain a failed stream. Any goroutine but
-// the loop may call it.
+// otherSource returns the source address of our packets to a seed, if that address may explain a
+// failed stream. Any goroutine but the loop may call it.
 func (d *Finder) otherSource(s *source, c *seedset.Contact, failed error) netip.Addr {
 	var self swim.ID
 	if failed == nil || !d.cfg.IsOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {

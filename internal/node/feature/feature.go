@@ -1,7 +1,8 @@
 // Package feature records which optional capabilities other members have announced.
 //
-// A member is asked when its features are first needed, so an idle cluster sends nothing for them. Features belong to an
-// identity: a process that is upgraded or downgraded has a new identity, and is asked again.
+// A member is asked when its features are first needed, so an idle cluster sends nothing for them.
+// Features belong to an identity: a process that is upgraded or downgraded has a new identity, and
+// is asked again.
 package feature
 
 import (
@@ -15,16 +16,19 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Set has one bit for each feature. A bit never changes its meaning. Members of release 0.2 have none.
+// A Set has one bit for each feature. A bit never changes its meaning. Members of release 0.2 have
+// none.
 type Set uint64
 
 // The features. docs/internals/wire.md lists them.
 const (
 	// Announces says that the member announces its features.
 	Announces Set = 1 << 0
-	// Calls says that the member accepts entries and broadcasts in calls, see packages rpc and replication.
+	// Calls says that the member accepts entries and broadcasts in calls, see packages rpc and
+	// replication.
 	Calls Set = 1 << 1
-	// KeptStreams says that the member reads further messages from a stream that the dialler has not ended.
+	// KeptStreams says that the member reads further messages from a stream that the dialler has
+	// not ended.
 	KeptStreams Set = 1 << 2
 	// Deadlines says that the member accepts questions with a deadline, and receipts.
 	Deadlines Set = 1 << 3
@@ -32,21 +36,26 @@ const (
 	Topics Set = 1 << 4
 	// Trials says that the member tests the paths to another member on request, see package reach.
 	Trials Set = 1 << 5
-	// HeldStreams says that the member accepts held streams, and knows of the grace period for a restart.
+	// HeldStreams says that the member accepts held streams, and knows of the grace period for a
+	// restart.
 	HeldStreams Set = 1 << 6
-	// KeyAdoption says that the member can accept traffic with and without encryption at the same time.
+	// KeyAdoption says that the member can accept traffic with and without encryption at the same
+	// time.
 	KeyAdoption Set = 1 << 7
-	// Acknowledgements says that the member acknowledges a request whose handler does not answer at once.
+	// Acknowledgements says that the member acknowledges a request whose handler does not answer at
+	// once.
 	Acknowledgements Set = 1 << 8
 	// Relays says that the member passes on the writes and broadcasts of others, see package tree.
 	Relays Set = 1 << 9
 	// Zones says that the member accepts batches that are to be relayed only within its zone.
 	Zones Set = 1 << 10
-	// Pipelining says that the member accepts broadcasts that were sent before earlier ones were confirmed.
+	// Pipelining says that the member accepts broadcasts that were sent before earlier ones were
+	// confirmed.
 	Pipelining Set = 1 << 11
 	// Access says that the member answers inspect.AccessQuestion itself.
 	Access Set = 1 << 12
-	// Fates says that the member tells a returning node what has become of other members, see package absence.
+	// Fates says that the member tells a returning node what has become of other members, see
+	// package absence.
 	Fates Set = 1 << 13
 )
 
@@ -65,7 +74,8 @@ func (s Set) Append(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(s))
 }
 
-// Read reads an announcement, and ignores what later versions append. A malformed announcement gives the empty set.
+// Read reads an announcement, and ignores what later versions append. A malformed announcement
+// gives the empty set.
 func Read(b []byte) Set {
 	bits, _ := binary.Uvarint(b)
 	return Set(bits)
@@ -101,7 +111,8 @@ func (t *Table) Known(id swim.ID) (s Set, ok bool) {
 	return s, ok
 }
 
-// Note records an announcement. Callers that wait for an earlier question to the member go on at once.
+// Note records an announcement. Callers that wait for an earlier question to the member go on at
+// once.
 func (t *Table) Note(id swim.ID, s Set) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,7 +120,8 @@ func (t *Table) Note(id swim.ID, s Set) {
 	t.wake(id)
 }
 
-// AskAgain restarts all pending feature requests. Their callers keep waiting for the new requests. It does not block.
+// AskAgain restarts all pending feature requests. Their callers keep waiting for the new requests.
+// It does not block.
 func (t *Table) AskAgain() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -126,8 +138,8 @@ func (t *Table) wake(id swim.ID) {
 	}
 }
 
-// Of returns the features of a member, and asks it if they are not known. A member gets one question
-// at a time, however many callers wait.
+// Of returns the features of a member, and asks it if they are not known. A member gets one
+// question at a time, however many callers wait.
 func (t *Table) Of(ctx context.Context, id swim.ID) (Set, error) {
 	for {
 		t.mu.Lock()

@@ -33,7 +33,8 @@ func ThisMachine() localaddr.Machine {
 	return m
 }
 
-// MachineOf is like ThisMachine, but uses the network interfaces from the test hooks if they are set.
+// MachineOf is like ThisMachine, but uses the network interfaces from the test hooks if they are
+// set.
 func MachineOf(hooks testhook.Hooks) localaddr.Machine {
 	m := ThisMachine()
 	if hooks.Interfaces != nil {

@@ -19,7 +19,8 @@ type Credentials struct {
 	hash    [4]byte        // of the name, as packets have it
 	keys    []sealed.KeyID // The first key encrypts, and all keys are accepted.
 
-	// retired maps the ID of each key that an agent has retired to the end of its grace period. The map is never modified.
+	// retired maps the ID of each key that an agent has retired to the end of its grace period. The
+	// map is never modified.
 	retired map[string]time.Time
 
 	transport tcplink.Kind
@@ -39,7 +40,8 @@ func (c *Credentials) String() string {
 	return fmt.Sprintf("cluster %q, %s", c.cluster, key)
 }
 
-// Compare compares another node's cluster hash and encryption key ID with ours. key is zero if that node does not encrypt.
+// Compare compares another node's cluster hash and encryption key ID with ours. key is zero if that
+// node does not encrypt.
 func (c *Credentials) Compare(cluster [4]byte, key sealed.KeyID) Mismatch {
 	switch {
 	case cluster == c.otherDefault && cluster != c.hash:
@@ -54,7 +56,8 @@ func (c *Credentials) Compare(cluster [4]byte, key sealed.KeyID) Mismatch {
 	return OtherKey
 }
 
-// Examine reports how the credentials of a refused datagram differ from ours. A damaged or forged datagram gives Match.
+// Examine reports how the credentials of a refused datagram differ from ours. A damaged or forged
+// datagram gives Match.
 func (c *Credentials) Examine(datagram []byte, fault error) (Mismatch, sealed.KeyID) {
 	if clear, err := sealed.ReadClear(datagram); err == nil {
 		why := c.Compare(clear.Cluster, clear.Key)
@@ -102,10 +105,12 @@ func (c *Credentials) SetKeys(keys []sealed.Key) {
 	}
 }
 
-// Retired returns when each retired encryption key's grace period ends, by key ID. The caller must not change the map.
+// Retired returns when each retired encryption key's grace period ends, by key ID. The caller must
+// not change the map.
 func (c *Credentials) Retired() map[string]time.Time { return c.retired }
 
-// SetRetired sets when the grace period of each retired key ends. The map must not change afterwards.
+// SetRetired sets when the grace period of each retired key ends. The map must not change
+// afterwards.
 func (c *Credentials) SetRetired(ends map[string]time.Time) { c.retired = ends }
 
 // Dropped returns the part of Retired whose keys we no longer accept.
@@ -125,7 +130,8 @@ func (c *Credentials) KeyNames() (names []string) {
 	return names
 }
 
-// DefaultClusterHint explains that agents and programs have different default cluster names. It is empty if we use neither.
+// DefaultClusterHint explains that agents and programs have different default cluster names. It is
+// empty if we use neither.
 func (c *Credentials) DefaultClusterHint() string {
 	if _, isDefault := otherDefault(c.cluster); isDefault {
 		return defaultClusters
@@ -133,7 +139,8 @@ func (c *Credentials) DefaultClusterHint() string {
 	return ""
 }
 
-// defaultClusters explains the commonest cause of differing cluster names. Running clusters depend on both defaults.
+// defaultClusters explains the commonest cause of differing cluster names. Running clusters depend
+// on both defaults.
 const defaultClusters = `by default an agent is in cluster "default" and a program in cluster "": ` +
 	"to mix them, set --cluster or Config.Cluster"
 
@@ -165,7 +172,8 @@ const (
 // MismatchOf returns the mismatch with a node that uses another transport.
 func MismatchOf(theirs tcplink.Kind) Mismatch { return otherTransport + Mismatch(theirs) }
 
-// Describe says in a sentence how the credentials of the node at an address, which uses the given key, differ from ours.
+// Describe says in a sentence how the credentials of the node at an address, which uses the given
+// key, differ from ours.
 func (c *Credentials) Describe(from string, why Mismatch, key sealed.KeyID) string {
 	switch {
 	case why >= otherTransport:

@@ -18,7 +18,8 @@ type EnvelopeConfig struct {
 	MaxMembers int  // Zero selects the protocol's default.
 }
 
-// NewEnvelope returns the wrapping for datagrams: encryption if there are keys, otherwise a checksum, and none in foca's format.
+// NewEnvelope returns the wrapping for datagrams: encryption if there are keys, otherwise a
+// checksum, and none in foca's format.
 func (p *Self) NewEnvelope(cfg EnvelopeConfig) (link.Envelope, error) {
 	switch {
 	case p.loop.Wire().Foreign():

@@ -36,12 +36,13 @@ type follower struct {
 	FollowConfig
 	self *Self
 	name string // name is looked up periodically. It is empty if the advertised address is fixed.
-	// watched holds the bound and the advertised address, each only if it was on a local interface when it was chosen.
+	// watched holds the bound and the advertised address, each only if it was on a local interface
+	// when it was chosen.
 	watched struct{ bound, advertised netip.Addr }
 }
 
-// FollowAddress moves the node when its advertised name, interface or subnet leads to another address. If the machine
-// loses an address from which the node cannot move, it reports a problem.
+// FollowAddress moves the node when its advertised name, interface or subnet leads to another
+// address. If the machine loses an address from which the node cannot move, it reports a problem.
 func (p *Self) FollowAddress(cfg FollowConfig) {
 	f := &follower{FollowConfig: cfg, self: p}
 	if name := withPort(cfg.Advertise, cfg.Bound.Port()); cfg.Advertise != "" && !isLiteral(name) {
@@ -88,7 +89,8 @@ func (f *follower) run() {
 	}
 }
 
-// check switches to a new address if necessary and possible. It returns a description of any remaining problem, or "".
+// check switches to a new address if necessary and possible. It returns a description of any
+// remaining problem, or "".
 func (f *follower) check(mustLookUp bool) string {
 	bound, advertised := f.watched.bound, f.watched.advertised
 	if f.hasLost(bound) {
@@ -117,7 +119,8 @@ func (f *follower) check(mustLookUp bool) string {
 
 func (f *follower) hasLost(ip netip.Addr) bool { return ip.IsValid() && !f.Machine.Has(ip) }
 
-// CheckName resolves the advertised host name, and takes a new identity if the name no longer resolves to our address.
+// CheckName resolves the advertised host name, and takes a new identity if the name no longer
+// resolves to our address.
 func (p *Self) CheckName(m localaddr.Machine, name string, bound netip.AddrPort) {
 	found, err := m.Advertise(p.loop.Context(), name, bound)
 	p.loop.DoIfOpen(func() {

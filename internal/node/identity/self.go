@@ -33,7 +33,8 @@ type Self struct {
 // NewSelf returns the Self of the node that runs l. The loop's protocol core may be set later.
 func NewSelf(l *loop.Loop) *Self { return &Self{loop: l, lookups: make(problem.ErrorLog)} }
 
-// A Departure tracks the handover of pending data that precedes the announcement that this node leaves.
+// A Departure tracks the handover of pending data that precedes the announcement that this node
+// leaves.
 type Departure struct {
 	done   chan struct{}
 	failed error // failed may be read once done is closed.
@@ -51,7 +52,8 @@ func (d *Departure) Done() <-chan struct{} { return d.done }
 // Err returns the result of the handover after it has ended.
 func (d *Departure) Err() error { return d.failed }
 
-// BeginLeave makes the node refuse writes and new messages. It returns the departure, and whether this call has begun it.
+// BeginLeave makes the node refuse writes and new messages. It returns the departure, and whether
+// this call has begun it.
 func (p *Self) BeginLeave() (d *Departure, isFirst bool) {
 	isFirst = p.departure == nil
 	if isFirst {
@@ -61,7 +63,8 @@ func (p *Self) BeginLeave() (d *Departure, isFirst bool) {
 	return p.departure, isFirst
 }
 
-// IsPending reports whether a departure is still in progress: it has neither completed nor been cancelled by a rejoin.
+// IsPending reports whether a departure is still in progress: it has neither completed nor been
+// cancelled by a rejoin.
 func (p *Self) IsPending(d *Departure) bool { return !p.left && p.departure == d }
 
 // NotifyLeft closes done as soon as the node has left or has rejoined.
@@ -73,7 +76,8 @@ func (p *Self) HasLeft() bool { return p.left }
 // IsLeaving reports whether the node is leaving or has left. Any goroutine may call it.
 func (p *Self) IsLeaving() bool { return p.isLeaving.Load() }
 
-// Refusal returns the error for new writes and broadcasts, or nil if the node accepts them. Any goroutine may call it.
+// Refusal returns the error for new writes and broadcasts, or nil if the node accepts them. Any
+// goroutine may call it.
 func (p *Self) Refusal() error {
 	switch {
 	case p.loop.Context().Err() != nil:
@@ -84,13 +88,15 @@ func (p *Self) Refusal() error {
 	return nil
 }
 
-// Close records our last generation, so that a node that starts at once at the same address gets a later one.
+// Close records our last generation, so that a node that starts at once at the same address gets a
+// later one.
 func (p *Self) Close() { endedNodes.add(p.loop.Core().Self().ID) }
 
 // maxPrevious is how many of our previous generations may still be addressed by packets.
 const maxPrevious = 16
 
-// EndLeave records that the node has left, or rejoined if left is false, and unblocks the waiting calls of Leave.
+// EndLeave records that the node has left, or rejoined if left is false, and unblocks the waiting
+// calls of Leave.
 func (p *Self) EndLeave(left bool) {
 	if p.left = left; !left {
 		p.departure = nil
@@ -109,8 +115,9 @@ func (p *Self) Rejoined(old swim.ID) {
 	p.hasOvertaken = p.loop.Core().Self().ID.Generation() > old.Generation()+1 && !p.loop.Wire().Foreign()
 }
 
-// Run raises the generation by restartStep if the core has had to supersede an earlier process whose clock was ahead. The core
-// exceeds that process's generation by only one, which other members would not report as a restart.
+// Run raises the generation by restartStep if the core has had to supersede an earlier process
+// whose clock was ahead. The core exceeds that process's generation by only one, which other
+// members would not report as a restart.
 func (p *Self) Run() {
 	self := p.loop.Core().Self()
 	if p.hasOvertaken && self.Active() {
@@ -169,8 +176,8 @@ func (p *Self) renew(at netip.AddrPort) error {
 // restartStep is the smallest increase in generation that other members interpret as a restart.
 const restartStep = 100
 
-// FirstID returns the identity of a node that starts. Its generation is the time, unless the previous node at the same
-// address had a later one, as after a correction of the clock.
+// FirstID returns the identity of a node that starts. Its generation is the time, unless the
+// previous node at the same address had a later one, as after a correction of the clock.
 func FirstID(at netip.AddrPort, wire loop.Wire, now time.Time, savedGeneration uint64) (swim.ID, error) {
 	id, err := At(at, wire.Generation(now))
 	if err != nil {

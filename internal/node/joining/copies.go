@@ -7,9 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A node usually learns from digests that it should copy the maps of a member. They come with the answers to its probes,
-// which are rare while many members are missing. This file has the copies that the node asks for by itself (rules J9
-// and J10).
+// A node usually learns from digests that it should copy the maps of a member. They come with the
+// answers to its probes, which are rare while many members are missing. This file has the copies
+// that the node asks for by itself (rules J9 and J10).
 
 // A copySchedule says when the node next asks for the maps. The zero value schedules nothing.
 type copySchedule struct {
@@ -18,7 +18,8 @@ type copySchedule struct {
 	pause time.Duration
 }
 
-// remembered returns the active members of a saved state that have not answered, and for which nobody has vouched.
+// remembered returns the active members of a saved state that have not answered, and for which
+// nobody has vouched.
 func (m *Machine) remembered() map[swim.ID]bool {
 	ids := make(map[swim.ID]bool)
 	for member := range m.cfg.Core.Doubted() {
@@ -29,7 +30,8 @@ func (m *Machine) remembered() map[swim.ID]bool {
 	return ids
 }
 
-// followRecall gives the members of a saved state a round trip to answer, and schedules copies if some have not.
+// followRecall gives the members of a saved state a round trip to answer, and schedules copies if
+// some have not.
 func (m *Machine) followRecall(now swim.Instant) {
 	roundTrip := m.cfg.Core.Config().RoundTrip
 	if m.recallEnds == loop.Never {
@@ -44,7 +46,8 @@ func (m *Machine) followRecall(now swim.Instant) {
 	}
 }
 
-// askForMaps keeps copying the maps of the seed or the oldest member until a copy is accepted. Its pauses grow to a period.
+// askForMaps keeps copying the maps of the seed or the oldest member until a copy is accepted. Its
+// pauses grow to a period.
 func (m *Machine) askForMaps(now swim.Instant) {
 	s := &m.copies
 	s.isOn = s.isOn && !m.standing.HasMaps()
@@ -60,8 +63,9 @@ func (m *Machine) askForMaps(now swim.Instant) {
 	}
 }
 
-// copyFromOlder makes a node that was alone copy the oldest member's maps, even if its own are equal. Until then its maps are not
-// accepted as the cluster's, and each member that joins through it has to find another source (rule J1).
+// copyFromOlder makes a node that was alone copy the oldest member's maps, even if its own are
+// equal. Until then its maps are not accepted as the cluster's, and each member that joins through
+// it has to find another source (rule J1).
 func (m *Machine) copyFromOlder(now swim.Instant) {
 	if !m.hasHeardOlder || m.founding.hasFounded || now < m.rejoinAt {
 		return

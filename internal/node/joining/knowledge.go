@@ -7,12 +7,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides whether a node knows enough of its cluster to answer a lookup with "not found" (rules J8 and J9).
+// This file decides whether a node knows enough of its cluster to answer a lookup with "not found"
+// (rules J8 and J9).
 
 // A Knowledge says whether a node knows its cluster, or why it does not.
 type Knowledge uint8
 
-// The results of [Machine.Knowledge]. All except StillJoining mean that the node has joined or started a cluster.
+// The results of [Machine.Knowledge]. All except StillJoining mean that the node has joined or
+// started a cluster.
 const (
 	StillJoining     Knowledge = iota
 	AwaitingCall               // The seeds have refused the connection, but other members may be about to call.
@@ -25,25 +27,29 @@ const (
 // callTime is how long the members of a cluster may take to contact a seed that they have lost.
 const callTime = 10 * time.Second
 
-// A founding is the state of a node that started its own cluster. It is reset once the node copies another member's maps.
+// A founding is the state of a node that started its own cluster. It is reset once the node copies
+// another member's maps.
 type founding struct {
 	hasFounded bool
 	isLone     bool         // The node has met no member yet.
 	hasProof   bool         // The seeds have shown that there was no cluster.
 	proofAt    swim.Instant // proofAt is when hasProof will be set. It is Never while the seeds may hide a cluster.
-	// isAwaitingOthers says that the node did not know its cluster before the latest packet, whose sender it lists by now.
+	// isAwaitingOthers says that the node did not know its cluster before the latest packet, whose
+	// sender it lists by now.
 	isAwaitingOthers bool
 }
 
-// A refresh makes a node that has already joined fetch the maps, the member list and the metadata again.
+// A refresh makes a node that has already joined fetch the maps, the member list and the metadata
+// again.
 type refresh struct {
-	// seed is the member whose state a call of Join waits for. It is zero if the node does not know its cluster until the
-	// refresh has ended.
+	// seed is the member whose state a call of Join waits for. It is zero if the node does not know
+	// its cluster until the refresh has ended.
 	seed     swim.ID
 	deadline swim.Instant // deadline is Never if seed is zero.
 }
 
-// Knowledge returns whether the node knows its cluster, as of the latest call of [Machine.Advance] (rule J8).
+// Knowledge returns whether the node knows its cluster, as of the latest call of [Machine.Advance]
+// (rule J8).
 func (m *Machine) Knowledge() Knowledge {
 	f := &m.founding
 	switch {
@@ -63,7 +69,8 @@ func (m *Machine) Knowledge() Knowledge {
 	return Knows
 }
 
-// LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part of them.
+// LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part
+// of them.
 func (m *Machine) LacksMaps() bool {
 	return !m.standing.HasMaps() && (!m.standing.IsRefreshing || m.isCatchingUp())
 }
@@ -82,7 +89,8 @@ func (m *Machine) areSeedsAbsent() bool {
 	return m.cfg.Seeds.IsLooking() && !m.cfg.Seeds.MayHideCluster()
 }
 
-// followFounding waits for proof that no cluster existed before ours, and starts a refresh if a new member may have more state.
+// followFounding waits for proof that no cluster existed before ours, and starts a refresh if a new
+// member may have more state.
 func (m *Machine) followFounding(now swim.Instant) {
 	f := &m.founding
 	if !f.hasFounded || m.standing.IsRefreshing {
@@ -110,9 +118,9 @@ func (m *Machine) followFounding(now swim.Instant) {
 	f.isAwaitingOthers = m.Knowledge() != Knows
 }
 
-// Refresh makes a node that has joined copy the maps, the list and the tags of a seed, or of any member that has joined
-// if seed is zero. The node stays joined for its program and for other members, or a newcomer could not join through it
-// (rule J9).
+// Refresh makes a node that has joined copy the maps, the list and the tags of a seed, or of any
+// member that has joined if seed is zero. The node stays joined for its program and for other
+// members, or a newcomer could not join through it (rule J9).
 func (m *Machine) Refresh(seed swim.ID, now swim.Instant) {
 	if m.Standing().Stage != Joined || m.isCatchingUp() {
 		return
@@ -127,10 +135,12 @@ func (m *Machine) Refresh(seed swim.ID, now swim.Instant) {
 	m.copies = copySchedule{isOn: true, due: now.Add(firstCopyPause), pause: firstCopyPause}
 }
 
-// firstCopyPause delays a refresh's first request for the maps, because meeting a member usually starts a copy anyway.
+// firstCopyPause delays a refresh's first request for the maps, because meeting a member usually
+// starts a copy anyway.
 const firstCopyPause = 25 * time.Millisecond
 
-// followRefresh ends a refresh that is complete, has run out of time, or has no member left to copy.
+// followRefresh ends a refresh that is complete, has run out of time, or has no member left to
+// copy.
 func (m *Machine) followRefresh(now swim.Instant) {
 	if !m.standing.IsRefreshing {
 		return

@@ -1,8 +1,10 @@
-// Package joining decides whether a node has joined a cluster, may start one, or has to wait. A node has joined when it
-// has the maps of its cluster, the member list, and the names and tags of those members, in that order.
+// Package joining decides whether a node has joined a cluster, may start one, or has to wait. A
+// node has joined when it has the maps of its cluster, the member list, and the names and tags of
+// those members, in that order.
 //
-// A [Machine] is a plain value without a lock, a clock or a goroutine, and the loop owns it. Package readiness feeds it,
-// and package replication makes the copies that it asks for. docs/internals/joining.md has its rules.
+// A [Machine] is a plain value without a lock, a clock or a goroutine, and the loop owns it.
+// Package readiness feeds it, and package replication makes the copies that it asks for.
+// docs/internals/joining.md has its rules.
 package joining
 
 import (
@@ -12,10 +14,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Stage is how far a node has joined. Only [Machine.Restart] and [Machine.Refresh] lead back to an earlier one.
+// A Stage is how far a node has joined. Only [Machine.Restart] and [Machine.Refresh] lead back to
+// an earlier one.
 type Stage uint8
 
-// The stages, in their order. A node that starts a cluster alone goes from the first straight to the last.
+// The stages, in their order. A node that starts a cluster alone goes from the first straight to
+// the last.
 const (
 	AwaitingMaps Stage = iota
 	AwaitingList
@@ -28,7 +32,8 @@ type Standing struct {
 	Stage Stage
 	// WasAlone says that the node has found no cluster, and has not copied the maps of one since.
 	WasAlone bool
-	// IsRefreshing says that the node goes through the stages again, and counts as joined meanwhile (rule J9).
+	// IsRefreshing says that the node goes through the stages again, and counts as joined meanwhile
+	// (rule J9).
 	IsRefreshing bool
 }
 
@@ -51,11 +56,13 @@ type Records interface {
 type Seeds interface {
 	// HasHeard reports whether any member has answered.
 	HasHeard() bool
-	// IsLooking reports whether the node has a seed other than itself, or a source that has given none.
+	// IsLooking reports whether the node has a seed other than itself, or a source that has given
+	// none.
 	IsLooking() bool
 	// IsSearching reports whether a seed that has not let the node in yet may still do so.
 	IsSearching() bool
-	// HaveSeedsHadTime reports whether all seeds have failed or timed out, and otherwise when they will time out.
+	// HaveSeedsHadTime reports whether all seeds have failed or timed out, and otherwise when they
+	// will time out.
 	HaveSeedsHadTime() (bool, swim.Instant)
 	// MayHideCluster reports whether the seeds leave it open whether a cluster exists.
 	MayHideCluster() bool
@@ -79,7 +86,8 @@ type Config struct {
 	// FirstWaitEnds is the time until which the members of a saved state may answer.
 	FirstWaitEnds swim.Instant
 
-	// IsAbsent reports whether a member is known only from a saved state, and is active because it may be restarting.
+	// IsAbsent reports whether a member is known only from a saved state, and is active because it
+	// may be restarting.
 	IsAbsent func(swim.ID) bool
 	// ListsOthers reports whether the node lists another member that has not left.
 	ListsOthers func() bool
@@ -96,16 +104,18 @@ type Machine struct {
 	cfg      Config
 	standing Standing
 
-	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It stays true.
+	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It
+	// stays true.
 	seedsHadTime bool
 	seedsDue     swim.Instant // seedsDue is when the seeds time out.
 
-	// hasHeardOlder says that a node which was alone has heard an older member, whose maps it may copy at rejoinAt.
+	// hasHeardOlder says that a node which was alone has heard an older member, whose maps it may
+	// copy at rejoinAt.
 	hasHeardOlder bool
 	rejoinAt      swim.Instant
 
-	// recallEnds is the deadline for a first answer from the members of a saved state. It is loop.Never until the first call of
-	// Advance, and zero once the deadline has passed.
+	// recallEnds is the deadline for a first answer from the members of a saved state. It is
+	// loop.Never until the first call of Advance, and zero once the deadline has passed.
 	recallEnds swim.Instant
 
 	founding founding
@@ -147,7 +157,8 @@ func (m *Machine) Heard(from swim.ID) {
 	}
 }
 
-// Restart begins the wait for the maps and members of another cluster, whose list may have been read already (rule J7).
+// Restart begins the wait for the maps and members of another cluster, whose list may have been
+// read already (rule J7).
 func (m *Machine) Restart() {
 	m.standing = Standing{Stage: AwaitingMaps}
 	m.founding = founding{}
@@ -157,17 +168,20 @@ func (m *Machine) Restart() {
 	m.members.begin()
 }
 
-// A Copy describes a completed map synchronisation, after which the node has all entries of the other member.
+// A Copy describes a completed map synchronisation, after which the node has all entries of the
+// other member.
 type Copy struct {
 	From swim.ID
 	// HasJoined says that the member had the maps and the member list of its cluster throughout.
 	HasJoined bool
-	// WasAlone says that the member had found no cluster, and has not copied a cluster's maps since.
+	// WasAlone says that the member had found no cluster, and has not copied a cluster's maps
+	// since.
 	WasAlone bool
 }
 
-// NoteCopy accepts a member's maps as the cluster's if that member has joined (rule J1). A member that was alone has either
-// founded the cluster or been restarted beside it without seeds, so its maps count only if no member is older.
+// NoteCopy accepts a member's maps as the cluster's if that member has joined (rule J1). A member
+// that was alone has either founded the cluster or been restarted beside it without seeds, so its
+// maps count only if no member is older.
 func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
 	switch {
 	case c.From == m.refresh.seed && !m.standing.WasAlone:
@@ -195,7 +209,8 @@ func (m *Machine) knowsOlderThan(id swim.ID, now swim.Instant) bool {
 	return len(oldest) > 0 && oldest[0].Generation() < id.Generation()
 }
 
-// takeMaps notes that the node has the maps of its cluster. from is zero if no single member had all of them.
+// takeMaps notes that the node has the maps of its cluster. from is zero if no single member had
+// all of them.
 func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
 	m.standing.WasAlone = false
 	m.founding = founding{}
@@ -261,8 +276,9 @@ func (m *Machine) followSeeds() {
 	}
 }
 
-// isAlone reports whether there is no member to copy the maps from. The members of a saved state have as long to answer
-// as seeds. A member that went down before its maps were copied is awaited (rule J4).
+// isAlone reports whether there is no member to copy the maps from. The members of a saved state
+// have as long to answer as seeds. A member that went down before its maps were copied is awaited
+// (rule J4).
 func (m *Machine) isAlone(now swim.Instant) bool {
 	isAlone := m.cfg.Core.NumActive() == 0
 	hasWaited := now >= m.cfg.FirstWaitEnds
@@ -276,7 +292,8 @@ func (m *Machine) isAlone(now swim.Instant) bool {
 	return isAlone && hasWaited && m.LostSource(func(id swim.ID) bool { return loop.IsDown(m.cfg.Core, id) }) == swim.ID{}
 }
 
-// mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no cluster (rule J2).
+// mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no
+// cluster (rule J2).
 func (m *Machine) mayStartCluster() bool {
 	if m.cfg.IsStrict {
 		return m.standing.HasMaps() || (m.cfg.Seeds.HasHeard() && m.cfg.IsForeign) || !m.cfg.Seeds.MayHideCluster()
@@ -284,7 +301,8 @@ func (m *Machine) mayStartCluster() bool {
 	return m.seedsHadTime
 }
 
-// startCluster ends the wait of a node that is alone. Member lists are still noted, because Join may have asked for a list.
+// startCluster ends the wait of a node that is alone. Member lists are still noted, because Join
+// may have asked for a list.
 func (m *Machine) startCluster(now swim.Instant) {
 	m.standing.WasAlone = true
 	if m.standing.HasMaps() {
@@ -297,5 +315,6 @@ func (m *Machine) startCluster(now swim.Instant) {
 	m.found(now)
 }
 
-// LostSource returns a member that may have the maps of the cluster and was lost before they were copied, or zero.
+// LostSource returns a member that may have the maps of the cluster and was lost before they were
+// copied, or zero.
 func (m *Machine) LostSource(isLost func(swim.ID) bool) swim.ID { return m.sources.lacking(isLost) }

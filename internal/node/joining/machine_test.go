@@ -200,7 +200,8 @@ var transitions = []transition{
 		given: all(after(seedTime), hear(ben)), from: "joined, alone", input: all(restart), to: "maps",
 	},
 	{
-		// Join restarts the machine when it sees the seed's answer. By then the list may have arrived.
+		// Join restarts the machine when it sees the seed's answer. By then the list may have
+		// arrived.
 		name:  "J7 a list that was read since the seed was asked still counts",
 		given: all(hear(ann), listOf(ann), mapsOfAnn, restart), from: "maps", input: all(mapsOfAnn), to: "joined",
 	},

@@ -11,9 +11,10 @@ import (
 
 // A memberSync finds out when a joining node knows the members of its cluster (rules J5 and J6).
 //
-// Not every member's list is complete: a seed may be joining itself. A member that has the complete maps also has the complete
-// list, so the list has to come from such a member. Usually that is the seed, and nothing more is sent. After the list, the node
-// waits for the names and tags of the members that it knows at that moment, so members that join later do not delay it.
+// Not every member's list is complete: a seed may be joining itself. A member that has the complete
+// maps also has the complete list, so the list has to come from such a member. Usually that is the
+// seed, and nothing more is sent. After the list, the node waits for the names and tags of the
+// members that it knows at that moment, so members that join later do not delay it.
 type memberSync struct {
 	core       Records
 	metadata   Metadata
@@ -21,10 +22,12 @@ type memberSync struct {
 
 	deadline swim.Instant // The stage ends at the deadline unless it makes progress.
 
-	// read has the members whose whole list was read since the last ExpectLists, and since they last lacked the maps.
+	// read has the members whose whole list was read since the last ExpectLists, and since they
+	// last lacked the maps.
 	read        map[swim.ID]bool
 	expectsList bool
-	// source is the member whose list is needed. It is zero in a new cluster, where no member knows more.
+	// source is the member whose list is needed. It is zero in a new cluster, where no member knows
+	// more.
 	source     swim.ID
 	mostActive int          // mostActive is the greatest number of active members so far.
 	askAt      swim.Instant // askAt is when to ask the source for its list.
@@ -34,8 +37,8 @@ type memberSync struct {
 }
 
 const (
-	// syncPatience is how long a stage may be without progress. A node that gets no large packets or no
-	// streams can do most of its work, so it has to become ready in the end.
+	// syncPatience is how long a stage may be without progress. A node that gets no large packets
+	// or no streams can do most of its work, so it has to become ready in the end.
 	syncPatience = 10 * time.Second
 	// maxLists limits memberSync.read, apart from the source.
 	maxLists = 64
@@ -47,7 +50,8 @@ func (m *Machine) ExpectLists() {
 	m.members.expectsList = true
 }
 
-// begin prepares for another wait. The lists that were read since the latest call of ExpectLists still count.
+// begin prepares for another wait. The lists that were read since the latest call of ExpectLists
+// still count.
 func (s *memberSync) begin() {
 	s.missing = nil
 	s.expectsList = true
@@ -63,18 +67,20 @@ func (m *Machine) HandlePacket(packet link.Packet, handle func() error) error {
 	return err
 }
 
-// AwaitedMetadata returns a member whose name and tags are missing. The stage must be AwaitingMetadata.
+// AwaitedMetadata returns a member whose name and tags are missing. The stage must be
+// AwaitingMetadata.
 func (m *Machine) AwaitedMetadata() swim.ID { return m.members.missing[len(m.members.missing)-1].ID }
 
-// A listPage describes a feed packet, which carries member records and may be the last page of a member list.
+// A listPage describes a feed packet, which carries member records and may be the last page of a
+// member list.
 type listPage struct {
 	from       swim.ID
 	isWhole    bool // The feed has the whole list.
 	wasReading bool // The core was reading a list before the feed arrived.
 }
 
-// pageOf returns the page in a packet that the core is about to handle. The answer to an introduction is a
-// feed too, but has no room for the list.
+// pageOf returns the page in a packet that the core is about to handle. The answer to an
+// introduction is a feed too, but has no room for the list.
 func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 	if !s.expectsList || !packet.Is(swim.MessageFeed) || (loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From)) {
 		return listPage{}, false
@@ -85,7 +91,8 @@ func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 	var feed swim.Packet[swim.ID]
 	codec := swim.Compact()
 	err := codec.Parse(packet.Data, &feed)
-	// A random sample has page 0 too. But a member marks a list as whole only if it fits at the largest size of a record.
+	// A random sample has page 0 too. But a member marks a list as whole only if it fits at the
+	// largest size of a record.
 	isWhole := feed.Header.Page == 0 && codec.MaxHeader()+len(feed.Updates)*codec.MaxUpdate() <= s.core.Config().MaxPacket
 	return listPage{from: packet.From, isWhole: isWhole}, err == nil
 }
@@ -97,7 +104,8 @@ func (s *memberSync) notePage(page listPage) {
 	}
 }
 
-// awaitList begins the wait for the list of the member from which the maps have come, which may be zero.
+// awaitList begins the wait for the list of the member from which the maps have come, which may be
+// zero.
 func (s *memberSync) awaitList(source swim.ID, now swim.Instant) {
 	s.source = source
 	s.mostActive = 0
@@ -142,7 +150,8 @@ func (s *memberSync) followList(now swim.Instant) (isOver bool) {
 	return false
 }
 
-// postpone schedules the next request for the member list. The delay doubles each time, so a slow source gets few requests.
+// postpone schedules the next request for the member list. The delay doubles each time, so a slow
+// source gets few requests.
 func (s *memberSync) postpone(now swim.Instant) {
 	s.askAt = now.Add(s.core.Config().RoundTrip << min(s.asked, 8))
 }
@@ -162,8 +171,8 @@ func (s *memberSync) ask() {
 	s.asked++
 }
 
-// followMetadata reports whether the wait for names and tags is over. It runs in every turn of the loop, so
-// it looks at the whole list only at the deadline.
+// followMetadata reports whether the wait for names and tags is over. It runs in every turn of the
+// loop, so it looks at the whole list only at the deadline.
 func (s *memberSync) followMetadata(now swim.Instant) (isOver bool) {
 	before := len(s.missing)
 	for len(s.missing) > 0 && !s.metadata.Lacks(s.missing[len(s.missing)-1]) {

@@ -215,8 +215,8 @@ func restart(r *rig) { r.Restart() }
 
 func askSeeds(r *rig) { r.ExpectLists() }
 
-// searchFinds runs one search among members that have not joined, and records its steps as one output. A member without
-// an outcome answers, and waits for nobody.
+// searchFinds runs one search among members that have not joined, and records its steps as one
+// output. A member without an outcome answers, and waits for nobody.
 func searchFinds(outcomes map[swim.ID]Outcome) input {
 	return func(r *rig) {
 		var steps []string

@@ -8,8 +8,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file looks for the maps of the cluster. When all members start together, no member has them. The node then merges the maps
-// of the oldest members, once none of them waits for another member (rule J3).
+// This file looks for the maps of the cluster. When all members start together, no member has them.
+// The node then merges the maps of the oldest members, once none of them waits for another member
+// (rule J3).
 
 const (
 	// maxSources is how many members a pass asks for their maps.
@@ -18,7 +19,8 @@ const (
 	maxPasses = 8
 )
 
-// A Step is what the search asks for next. Unless it is Stop, the caller carries it out and calls [Machine.ContinueSearch].
+// A Step is what the search asks for next. Unless it is Stop, the caller carries it out and calls
+// [Machine.ContinueSearch].
 type Step struct {
 	Action Action
 	From   swim.ID // From is the member to copy if the action is CopyMaps.
@@ -29,9 +31,11 @@ type Action uint8
 
 // The actions.
 const (
-	// Stop ends the search. If the node still lacks the maps, the next digest of a member begins another.
+	// Stop ends the search. If the node still lacks the maps, the next digest of a member begins
+	// another.
 	Stop Action = iota
-	// CopyMaps copies the maps of a member, and reports that with [Machine.NoteCopy] if it succeeds.
+	// CopyMaps copies the maps of a member, and reports that with [Machine.NoteCopy] if it
+	// succeeds.
 	CopyMaps
 	// Pause waits for half a round trip, because more members may be about to appear.
 	Pause
@@ -40,7 +44,8 @@ const (
 // An Outcome is the result of a [Step]. It is zero for a pause.
 type Outcome struct {
 	HasFailed bool
-	// IsWaiting says that the member knows of a seed or of another member that may have more map entries.
+	// IsWaiting says that the member knows of a seed or of another member that may have more map
+	// entries.
 	IsWaiting bool
 }
 
@@ -50,8 +55,9 @@ type search struct {
 	current swim.ID          // current is the member whose maps are being copied.
 	copied  map[swim.ID]bool // copied has the members that need not be asked again in this search.
 	passes  int              // passes counts the completed passes.
-	// wasWaiting says that somebody waited in the previous pass, or that there was none. A wait often ends because a
-	// member has appeared that we do not know yet, so two passes in a row have to find that nobody waits.
+	// wasWaiting says that somebody waited in the previous pass, or that there was none. A wait
+	// often ends because a member has appeared that we do not know yet, so two passes in a row have
+	// to find that nobody waits.
 	wasWaiting bool
 
 	// The following fields describe the current pass.
@@ -60,8 +66,8 @@ type search struct {
 	isWaiting bool
 	awaited   swim.ID // awaited is the last member that has said that it waits, or zero.
 
-	// isLong says that all passes of an earlier search have found somebody waiting. That may last for hours, so a
-	// search then begins by asking only the awaited member.
+	// isLong says that all passes of an earlier search have found somebody waiting. That may last
+	// for hours, so a search then begins by asking only the awaited member.
 	isLong bool
 }
 
@@ -74,14 +80,16 @@ const (
 	pausing                 // The search pauses between two passes.
 )
 
-// IsWaiting reports whether the node knows of a seed or a member that may have entries which it has not copied yet.
+// IsWaiting reports whether the node knows of a seed or a member that may have entries which it has
+// not copied yet.
 func (m *Machine) IsWaiting(now swim.Instant) bool {
 	isCutShort := now < m.cfg.FirstWaitEnds && !m.isInFirstWait(now) && !m.cfg.IsStrict
 	return (m.cfg.Seeds.IsSearching() && !isCutShort) || m.uncopiedSource() != swim.ID{}
 }
 
-// isInFirstWait reports whether the first seeds and the members of a saved state still have time to answer. That time
-// counts from the start of the oldest member, or each machine that boots would prolong the wait of the others (rule J3).
+// isInFirstWait reports whether the first seeds and the members of a saved state still have time to
+// answer. That time counts from the start of the oldest member, or each machine that boots would
+// prolong the wait of the others (rule J3).
 func (m *Machine) isInFirstWait(now swim.Instant) bool {
 	if now >= m.cfg.FirstWaitEnds {
 		return false
@@ -94,7 +102,8 @@ func (m *Machine) isInFirstWait(now swim.Instant) bool {
 	return own-oldest[0].Generation() < uint64(m.cfg.FirstWaitEnds.Sub(now).Milliseconds())
 }
 
-// uncopiedSource returns a member that has not left and may have entries which the node has not copied yet, or zero.
+// uncopiedSource returns a member that has not left and may have entries which the node has not
+// copied yet, or zero.
 func (m *Machine) uncopiedSource() swim.ID {
 	return m.LostSource(func(id swim.ID) bool {
 		member, _ := m.cfg.Core.Member(id.Addr())
@@ -102,7 +111,8 @@ func (m *Machine) uncopiedSource() swim.ID {
 	})
 }
 
-// Awaited returns a member whose own search has long kept the node from starting a cluster, or zero.
+// Awaited returns a member whose own search has long kept the node from starting a cluster, or
+// zero.
 func (m *Machine) Awaited() swim.ID {
 	if m.search.isLong && !m.standing.HasMaps() {
 		return m.search.awaited
@@ -190,9 +200,10 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 	return Step{Action: Stop}
 }
 
-// oldestMembers returns the members that may have the maps, the oldest first. It leaves out those that the node only
-// remembers (rule J10), and the saved members that have had their time to answer. These stay active while the node waits
-// for their restart, which may in turn wait for this node to be ready.
+// oldestMembers returns the members that may have the maps, the oldest first. It leaves out those
+// that the node only remembers (rule J10), and the saved members that have had their time to
+// answer. These stay active while the node waits for their restart, which may in turn wait for this
+// node to be ready.
 func (m *Machine) oldestMembers(now swim.Instant) (ids []swim.ID) {
 	remembered := m.remembered()
 	for member := range m.cfg.Core.Known() {

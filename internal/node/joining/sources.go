@@ -2,11 +2,12 @@ package joining
 
 import "github.com/selkie-go/selkie/swim"
 
-// sources holds the members heard from before the node had its cluster's maps. The value says whether the member's entries have
-// been copied. The zero value is empty.
+// sources holds the members heard from before the node had its cluster's maps. The value says
+// whether the member's entries have been copied. The zero value is empty.
 type sources map[swim.ID]bool
 
-// maxNoted limits how many uncopied sources are recorded. The earliest are kept, because the node joined through them.
+// maxNoted limits how many uncopied sources are recorded. The earliest are kept, because the node
+// joined through them.
 const maxNoted = 64
 
 func (s *sources) note(id swim.ID, isCopied bool) {
@@ -19,8 +20,8 @@ func (s *sources) note(id swim.ID, isCopied bool) {
 	}
 }
 
-// lacking returns the oldest uncopied source for which matters is true. It returns zero if there is none, or if an older source
-// was copied, which would have had the same entries.
+// lacking returns the oldest uncopied source for which matters is true. It returns zero if there is
+// none, or if an older source was copied, which would have had the same entries.
 func (s sources) lacking(matters func(swim.ID) bool) swim.ID {
 	var oldest swim.ID
 	for id, isCopied := range s {

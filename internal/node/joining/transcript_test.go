@@ -11,8 +11,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// TestTranscripts runs the files in testdata. The member ann is older than ben, and seeds have five seconds to answer.
-// After each command, it prints what the machine has asked for, and its stage if that has changed. The commands are:
+// TestTranscripts runs the files in testdata. The member ann is older than ben, and seeds have five
+// seconds to answer. After each command, it prints what the machine has asked for, and its stage if
+// that has changed. The commands are:
 //
 //	ann is heard|goes down|leaves
 //	ann sends its list|its tags

@@ -21,7 +21,8 @@ func ReadPacket(data []byte) Packet {
 	return Packet{data, from, to, kind}
 }
 
-// A Content is the payload of a datagram, decoded as a packet or a message depending on its channel.
+// A Content is the payload of a datagram, decoded as a packet or a message depending on its
+// channel.
 type Content struct {
 	Packet  Packet  // Packet.Data is nil unless the channel is ChannelProtocol.
 	Message Message // Message.Kind is 0 unless the channel is ChannelMessages and the message is readable.

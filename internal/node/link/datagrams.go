@@ -19,7 +19,8 @@ type Socket interface {
 	WriteTo(b []byte, to netip.AddrPort) error
 }
 
-// Datagrams sends and receives through a socket. One goroutine calls Read, and another one all other methods.
+// Datagrams sends and receives through a socket. One goroutine calls Read, and another one all
+// other methods.
 type Datagrams struct {
 	transport Socket
 	envelope  Envelope
@@ -39,7 +40,8 @@ func NewDatagrams(transport Socket, envelope Envelope, log *slog.Logger) *Datagr
 // MaxDatagram is the maximum size of a datagram in bytes.
 const MaxDatagram = 65535
 
-// Box returns the state that encrypts and decrypts datagrams. It is nil until the node has an encryption key.
+// Box returns the state that encrypts and decrypts datagrams. It is nil until the node has an
+// encryption key.
 func (d *Datagrams) Box() *sealed.Box[swim.Addr] {
 	if r := d.Keyring(); r != nil && r.sealed != nil {
 		return r.sealed.box
@@ -118,7 +120,8 @@ func (d *Datagrams) Take(handle func(Datagram)) {
 	}
 }
 
-// Open takes the payload out of a datagram, in place, and sends the reply of the envelope if there is one.
+// Open takes the payload out of a datagram, in place, and sends the reply of the envelope if there
+// is one.
 func (d *Datagrams) Open(data []byte, from netip.AddrPort) Datagram {
 	u, err := d.envelope.unwrap(data, from)
 	if u.reply != nil {
@@ -150,7 +153,8 @@ func (d *Datagrams) Send(to swim.ID, channel uint8, payload []byte) {
 // Overhead returns the maximum number of bytes that the envelope adds. Any goroutine may call it.
 func (d *Datagrams) Overhead() int { return d.envelope.Overhead() }
 
-// MaxOverhead returns the value that Overhead would have with an encryption key. Any goroutine may call it.
+// MaxOverhead returns the value that Overhead would have with an encryption key. Any goroutine may
+// call it.
 func (d *Datagrams) MaxOverhead() int {
 	if d.Keyring() != nil {
 		return sealed.Overhead
@@ -188,8 +192,8 @@ var memory = sync.Pool{New: func() any { return new([]byte) }}
 const (
 	// maxWaiting is how many datagrams may wait for the loop. Others wait in the transport.
 	maxWaiting = 1024
-	// keptWaiting is the capacity that the inbox keeps. It needs more only when many members join at once,
-	// or after a pause.
+	// keptWaiting is the capacity that the inbox keeps. It needs more only when many members join
+	// at once, or after a pause.
 	keptWaiting = 32
 )
 

@@ -15,7 +15,8 @@ const (
 	ChannelMessages              // The payload is a [Message].
 )
 
-// An Envelope wraps datagram payloads, usually with a checksum or encryption. Only one goroutine may use it.
+// An Envelope wraps datagram payloads, usually with a checksum or encryption. Only one goroutine
+// may use it.
 type Envelope interface {
 	// Overhead returns the maximum number of bytes that wrap adds.
 	Overhead() int
@@ -51,7 +52,8 @@ func (plainEnvelope) unwrap(datagram []byte, _ netip.AddrPort) (unwrapped, error
 
 func (plainEnvelope) refused(map[string]uint64) {}
 
-// A framedEnvelope adds a checksum and a cluster identifier. It detects corrupt and stray datagrams, but not forgeries.
+// A framedEnvelope adds a checksum and a cluster identifier. It detects corrupt and stray
+// datagrams, but not forgeries.
 type framedEnvelope struct {
 	cluster frame.Cluster
 	faults  [frame.NumFaults]uint64
@@ -80,7 +82,8 @@ func (f *framedEnvelope) refused(counts map[string]uint64) {
 	}
 }
 
-// newSealedEnvelope returns an envelope that encrypts, against attackers without the key. It sets cfg.Random and cfg.Parties.
+// newSealedEnvelope returns an envelope that encrypts, against attackers without the key. It sets
+// cfg.Random and cfg.Parties.
 func newSealedEnvelope(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (*sealedEnvelope, error) {
 	e := &sealedEnvelope{clock: clock}
 	cfg.Random = random

@@ -8,20 +8,23 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Held is a stream that stays open without traffic, so that each side learns when the process of the other ends.
-// One goroutine may read while another writes.
+// A Held is a stream that stays open without traffic, so that each side learns when the process of
+// the other ends. One goroutine may read while another writes.
 type Held struct{ stream *Stream }
 
 const (
 	// maxHeldMessage bounds the bytes of a message on a held stream.
 	maxHeldMessage = MaxHeader + 256
-	// heldWriteTime is the write timeout. It can be short, because the peer always reads and the socket buffer has room.
+	// heldWriteTime is the write timeout. It can be short, because the peer always reads and the
+	// socket buffer has room.
 	heldWriteTime = time.Second
-	// heldKeepAlive is the TCP keep-alive interval. It stops firewalls from dropping an idle stream, or detects that they have.
+	// heldKeepAlive is the TCP keep-alive interval. It stops firewalls from dropping an idle
+	// stream, or detects that they have.
 	heldKeepAlive = 25 * time.Second
 )
 
-// Hold opens a stream to a member, sends a message, and returns the answer. The stream outlives the context.
+// Hold opens a stream to a member, sends a message, and returns the answer. The stream outlives the
+// context.
 func (s *Streams) Hold(ctx context.Context, to swim.ID, question []byte) (*Held, Message, error) {
 	conn, err := s.Dial(ctx, to.Addr().AddrPort())
 	if err != nil {
@@ -61,7 +64,8 @@ func (s *Stream) Hold() *Held {
 	return &Held{s}
 }
 
-// HasKeysInUse reports whether the stream was opened after the latest change of the encryption keys.
+// HasKeysInUse reports whether the stream was opened after the latest change of the encryption
+// keys.
 func (s *Streams) HasKeysInUse(h *Held) bool { return h.stream.secrets == s.secrets.Load() }
 
 // Read waits for the next message.

@@ -9,11 +9,13 @@ import (
 )
 
 const (
-	// maxKept is how many streams each side keeps open between messages: half of a listener's connection limit.
+	// maxKept is how many streams each side keeps open between messages: half of a listener's
+	// connection limit.
 	maxKept = 128
 	// keptTime is how long the dialler keeps an idle stream. The other side waits twice as long.
 	keptTime = 20 * time.Second
-	// keptBriefly replaces keptTime after a question for metadata, because a new member asks its seed only once.
+	// keptBriefly replaces keptTime after a question for metadata, because a new member asks its
+	// seed only once.
 	keptBriefly = time.Second
 )
 

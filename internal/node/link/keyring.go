@@ -12,9 +12,9 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// A Keyring is an [Envelope] that uses the node's current encryption keys. Without keys, or if the entry [nokey.Key] comes first,
-// it sends datagrams with only a checksum. It accepts such datagrams only without keys or with that entry. Nothing that it
-// receives changes this.
+// A Keyring is an [Envelope] that uses the node's current encryption keys. Without keys, or if the
+// entry [nokey.Key] comes first, it sends datagrams with only a checksum. It accepts such datagrams
+// only without keys or with that entry. Nothing that it receives changes this.
 type Keyring struct {
 	cfg    sealed.Config[swim.Addr]
 	clock  func() swim.Instant
@@ -27,7 +27,8 @@ type Keyring struct {
 	overhead                           atomic.Int64
 }
 
-// NewKeyring returns an envelope with the keys of a configuration, which may have none. It sets Random and Parties.
+// NewKeyring returns an envelope with the keys of a configuration, which may have none. It sets
+// Random and Parties.
 func NewKeyring(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (*Keyring, error) {
 	r := &Keyring{cfg: cfg, clock: clock, framed: framedEnvelope{cluster: frame.ClusterOf(cfg.Cluster)}}
 	r.cfg.Keys = nil
@@ -70,7 +71,8 @@ func (r *Keyring) NoteMove() {
 // AcceptsClear reports whether unencrypted datagrams are accepted.
 func (r *Keyring) AcceptsClear() bool { return !r.hasKeys || r.hasNoKeyEntry }
 
-// Uses returns the usage of each encryption key, including the entry for unencrypted traffic. The primary key comes first.
+// Uses returns the usage of each encryption key, including the entry for unencrypted traffic. The
+// primary key comes first.
 func (r *Keyring) Uses() (uses []sealed.KeyUse) {
 	if r.hasKeys {
 		uses = r.sealed.box.Keys()
@@ -81,8 +83,8 @@ func (r *Keyring) Uses() (uses []sealed.KeyUse) {
 	return uses
 }
 
-// StreamSecrets returns the secrets for [Streams.SetSecrets]. Without a key, streams are sealed with the name of the
-// cluster, so that damage is noticed. Over TLS they are not sealed then.
+// StreamSecrets returns the secrets for [Streams.SetSecrets]. Without a key, streams are sealed
+// with the name of the cluster, so that damage is noticed. Over TLS they are not sealed then.
 func (r *Keyring) StreamSecrets(isTLS bool) (all []*sealed.Streams) {
 	if r.hasKeys {
 		all = append(all, r.sealed.box.Streams())
@@ -96,7 +98,8 @@ func (r *Keyring) StreamSecrets(isTLS bool) (all []*sealed.Streams) {
 	return insertClear(r, all, sealed.OpenStreams(r.cfg.Cluster))
 }
 
-// insertClear adds the value for traffic without a key: in front if the ring sends such traffic, otherwise at the end.
+// insertClear adds the value for traffic without a key: in front if the ring sends such traffic,
+// otherwise at the end.
 func insertClear[T any](r *Keyring, keyed []T, value T) []T {
 	if r.sendsClear {
 		return append([]T{value}, keyed...)
@@ -104,7 +107,8 @@ func insertClear[T any](r *Keyring, keyed []T, value T) []T {
 	return append(keyed, value)
 }
 
-// Overhead implements [Envelope]. It grows when the ring gets its first entry. Any goroutine may call it.
+// Overhead implements [Envelope]. It grows when the ring gets its first entry. Any goroutine may
+// call it.
 func (r *Keyring) Overhead() int { return int(r.overhead.Load()) }
 
 func (r *Keyring) wrap(dst []byte, to swim.ID, channel uint8, payload []byte) []byte {

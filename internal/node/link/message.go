@@ -12,8 +12,8 @@ import (
 //
 //	kind 1 | from | to | body
 //
-// An identity is the length of its address in a byte, the address and port as netip writes them, and 8
-// bytes of generation.
+// An identity is the length of its address in a byte, the address and port as netip writes them,
+// and 8 bytes of generation.
 type Message struct {
 	Kind     Kind
 	From, To swim.ID
@@ -87,10 +87,12 @@ func ReadMessage(b []byte) (m Message, ok bool) {
 	return m, ok
 }
 
-// MaxHeader is the largest size of a message without its body, which it reaches with two IPv6 addresses that have zones.
+// MaxHeader is the largest size of a message without its body, which it reaches with two IPv6
+// addresses that have zones.
 const MaxHeader = 1 + 2*(1+18+16+8)
 
-// CutShort splits b after a field with a one-byte length prefix, and returns the field's content and the remaining bytes.
+// CutShort splits b after a field with a one-byte length prefix, and returns the field's content
+// and the remaining bytes.
 func CutShort(b []byte) (head, rest []byte, ok bool) {
 	if len(b) == 0 || len(b) < 1+int(b[0]) {
 		return nil, nil, false

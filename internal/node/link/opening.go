@@ -49,8 +49,9 @@ type ungreetedError struct{ error }
 
 func (e ungreetedError) Unwrap() error { return e.error }
 
-// Explain turns the failure of a stream into a [tcplink.Refusal] if a TLS server answers at the address, as on a shared port, or
-// if a TCP-only transport has stalled. It may open a second connection to find out. Other failures are returned unchanged.
+// Explain turns the failure of a stream into a [tcplink.Refusal] if a TLS server answers at the
+// address, as on a shared port, or if a TCP-only transport has stalled. It may open a second
+// connection to find out. Other failures are returned unchanged.
 func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error) error {
 	if s.cfg.OnlyTCP && errors.Is(failure, context.DeadlineExceeded) {
 		return tcplink.ErrStalled
@@ -112,7 +113,8 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	return nil, &StrangerError{Cluster: cluster, Key: key, OtherVersion: illegible != nil, cause: err}
 }
 
-// A StrangerError reports an incoming connection with another cluster name, encryption key, version or transport.
+// A StrangerError reports an incoming connection with another cluster name, encryption key, version
+// or transport.
 type StrangerError struct {
 	Cluster      [4]byte
 	Key          sealed.KeyID
@@ -125,8 +127,8 @@ func (e *StrangerError) Error() string { return e.cause.Error() }
 
 func (e *StrangerError) Unwrap() error { return e.cause }
 
-// Over TLS and without a key, a stream has the format of package sealed with zeros for the key, the random bytes and
-// the hash. Its records are not encrypted, and have no tag.
+// Over TLS and without a key, a stream has the format of package sealed with zeros for the key, the
+// random bytes and the hash. Its records are not encrypted, and have no tag.
 
 func clearReply(cluster string) (reply [sealed.DiallerSize]byte) {
 	name := sealed.ClusterOf(cluster)

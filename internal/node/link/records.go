@@ -16,7 +16,8 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// A Stream carries messages over a [net.Conn]. Each message follows its 4-byte length, in as many sealed records as it needs.
+// A Stream carries messages over a [net.Conn]. Each message follows its 4-byte length, in as many
+// sealed records as it needs.
 type Stream struct {
 	conn    net.Conn
 	records records
@@ -156,8 +157,9 @@ func (s *Stream) readRecord() error {
 	return err
 }
 
-// take returns the next bytes of the connection, which are valid until the next call. It reads ahead, and
-// further on a stream with large records, but not far beyond the length of the latest message.
+// take returns the next bytes of the connection, which are valid until the next call. It reads
+// ahead, and further on a stream with large records, but not far beyond the length of the latest
+// message.
 func (s *Stream) take(size int) ([]byte, error) {
 	if len(s.sealed) < size {
 		if want := min(max(5*size, minRead), max(size, s.length)+minRead, maxRead); len(s.memory) < want {
@@ -174,8 +176,8 @@ func (s *Stream) take(size int) ([]byte, error) {
 	return b, nil
 }
 
-// A watchedReader reads the connection of a stream, and counts any byte as progress. On a narrow link, a whole record
-// can take many seconds.
+// A watchedReader reads the connection of a stream, and counts any byte as progress. On a narrow
+// link, a whole record can take many seconds.
 type watchedReader Stream
 
 func (r *watchedReader) Read(b []byte) (int, error) {

@@ -6,7 +6,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A SizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose own text mentions only packets.
+// A SizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose own text
+// mentions only packets.
 type SizeError struct {
 	What        string // What is the subject and verb of the message, such as "name and tags take".
 	Size, Limit int

@@ -20,8 +20,8 @@ import (
 )
 
 // A bounded stream has limits of its transport until the other side has shown that it has the key.
-// Then Trust extends its deadline for a number of bytes. Other streams have ten seconds, and then 16 KiB a
-// second for the largest message.
+// Then Trust extends its deadline for a number of bytes. Other streams have ten seconds, and then
+// 16 KiB a second for the largest message.
 type bounded interface {
 	Trust(size int64) bool
 }
@@ -38,12 +38,15 @@ type StreamsConfig struct {
 	Cluster    string
 	MaxMessage int  // MaxMessage is the size limit of a message in bytes.
 	OnlyTCP    bool // The transport has only TCP, and opens connections with a handshake of its own.
-	// MayKeep reports whether a member is known to read further messages from a stream. It does not wait.
+	// MayKeep reports whether a member is known to read further messages from a stream. It does not
+	// wait.
 	MayKeep func(swim.ID) bool
-	// Failed, if set, is called when a stream to a member fails to open, opens slowly or stalls. isBlocked says that application
-	// data is stuck as it would be behind a firewall. Failed may block.
+	// Failed, if set, is called when a stream to a member fails to open, opens slowly or stalls.
+	// isBlocked says that application data is stuck as it would be behind a firewall. Failed may
+	// block.
 	Failed func(to swim.ID, isBlocked bool)
-	// Stranger is called when a node that we dialled turns out to use another transport. It may block.
+	// Stranger is called when a node that we dialled turns out to use another transport. It may
+	// block.
 	Stranger func(net.Addr, tcplink.Kind)
 
 	Context context.Context // Context ends when the node closes.
@@ -52,15 +55,16 @@ type StreamsConfig struct {
 	Log     *slog.Logger
 }
 
-// Streams opens streams to other members and accepts theirs. Each carries one message at a time to the
-// side that accepted it, and the answers back. Its methods may be called concurrently.
+// Streams opens streams to other members and accepts theirs. Each carries one message at a time to
+// the side that accepted it, and the answers back. Its methods may be called concurrently.
 type Streams struct {
 	cfg     StreamsConfig
 	secrets atomic.Pointer[[]*sealed.Streams] // secrets are derived from the keys in use.
 	kept    keptStreams
 	held    atomic.Int32 // held counts the accepted streams that may carry further messages.
 	asking  atomic.Int32 // asking counts our running questions with a watchdog, which share the link.
-	// moved is when a question with a watchdog last succeeded beside others, or began while no other was running.
+	// moved is when a question with a watchdog last succeeded beside others, or began while no
+	// other was running.
 	moved atomic.Pointer[time.Time]
 
 	count, refused atomic.Uint64
@@ -74,8 +78,9 @@ func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
 	return s
 }
 
-// SetSecrets replaces the stream encryption secrets, and closes idle streams. Outgoing streams use the first secret, and incoming
-// streams may use any. A nil secret stands for unsealed streams, which require a TLS transport.
+// SetSecrets replaces the stream encryption secrets, and closes idle streams. Outgoing streams use
+// the first secret, and incoming streams may use any. A nil secret stands for unsealed streams,
+// which require a TLS transport.
 func (s *Streams) SetSecrets(secrets ...*sealed.Streams) {
 	s.secrets.Store(&secrets)
 	s.kept.closeAll()
@@ -96,7 +101,8 @@ const (
 	streamRest  = 20 * time.Millisecond // doubles a few times
 )
 
-// windowsReset is ECONNRESET on Windows, where syscall.ECONNRESET has another value. No other system uses this number.
+// windowsReset is ECONNRESET on Windows, where syscall.ECONNRESET has another value. No other
+// system uses this number.
 const windowsReset = syscall.Errno(10054)
 
 func isReset(err error) bool {
@@ -106,25 +112,29 @@ func isReset(err error) bool {
 // A Question is a message in two parts, so that a large payload need not be copied.
 type Question struct {
 	Head, Payload []byte
-	// Opening is the timeout for opening the stream, and Silence the timeout for a stall afterwards. Neither applies if Opening
-	// is zero. Bytes in buffers or at a relay show no progress, so Silence is extended by the time to transfer the question and
-	// an answer of AnswerSize bytes.
+	// Opening is the timeout for opening the stream, and Silence the timeout for a stall
+	// afterwards. Neither applies if Opening is zero. Bytes in buffers or at a relay show no
+	// progress, so Silence is extended by the time to transfer the question and an answer of
+	// AnswerSize bytes.
 	Opening, Silence time.Duration
 	AnswerSize       int
 	// Flight, if set, is told when the stream is open and when the member has read the question.
 	Flight *pace.Flight
-	// HasData says that the question carries application data, so that a stall may point to a firewall.
+	// HasData says that the question carries application data, so that a stall may point to a
+	// firewall.
 	HasData bool
 
 	watchdog *watchdog
 	unopened *time.Timer // unopened reports the stream as slow unless it opens in time.
 }
 
-// slowOpening is how long a stream may take to open before it is reported as slow. The attempt continues.
+// slowOpening is how long a stream may take to open before it is reported as slow. The attempt
+// continues.
 const slowOpening = time.Second
 
-// Ask sends a message to a member and passes each answer to handle, the last one only if it has a body. It
-// returns nil only if the member has confirmed the end. If s is nil, the error is errors.ErrUnsupported.
+// Ask sends a message to a member and passes each answer to handle, the last one only if it has a
+// body. It returns nil only if the member has confirmed the end. If s is nil, the error is
+// errors.ErrUnsupported.
 func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle func(Message) error) (err error) {
 	defer func() {
 		if err != nil {
@@ -185,8 +195,8 @@ func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Que
 	return s.talk(ctx, &Stream{conn: conn}, keepFor, question, handle)
 }
 
-// report calls Failed. Streams without the application's data never count as blocked, because a mass join delays many
-// of them. Neither do those of a transport whose Dial includes a handshake.
+// report calls Failed. Streams without the application's data never count as blocked, because a
+// mass join delays many of them. Neither do those of a transport whose Dial includes a handshake.
 func (s *Streams) report(to swim.ID, hasData, isStuck bool) {
 	if s.cfg.Failed != nil {
 		s.cfg.Failed(to, hasData && isStuck && !s.cfg.OnlyTCP)
@@ -195,7 +205,8 @@ func (s *Streams) report(to swim.ID, hasData, isStuck bool) {
 
 func isPacket(message []byte) bool { return len(message) > 0 && Kind(message[0]) == KindPacket }
 
-// askKept asks over a kept stream if the member allows that. If the stream is stale, it retries at once over a new stream.
+// askKept asks over a kept stream if the member allows that. If the stream is stale, it retries at
+// once over a new stream.
 func (s *Streams) askKept(ctx context.Context, to swim.ID, question Question, handle func(Message) error) error {
 	handle = answersOf(to, handle)
 	if len(question.Head) == 0 || isPacket(question.Head) || !s.cfg.MayKeep(to) { // A probe has to test the port itself.
@@ -228,13 +239,14 @@ type DialError struct{ Cause error }
 func (e *DialError) Error() string { return e.Cause.Error() }
 func (e *DialError) Unwrap() error { return e.Cause }
 
-// AskAddress sends a message over a new stream to whichever node is at an address, and passes each answer to handle.
-// The error is a [*DialError] if no connection opens.
+// AskAddress sends a message over a new stream to whichever node is at an address, and passes each
+// answer to handle. The error is a [*DialError] if no connection opens.
 func (s *Streams) AskAddress(ctx context.Context, at netip.AddrPort, question []byte, handle func(Message) error) error {
 	return s.AskAddressWithin(ctx, ctx, at, question, handle)
 }
 
-// AskAddressWithin is like AskAddress, but the connection has to open before connecting ends, which is derived from ctx.
+// AskAddressWithin is like AskAddress, but the connection has to open before connecting ends, which
+// is derived from ctx.
 func (s *Streams) AskAddressWithin(ctx, connecting context.Context, at netip.AddrPort, question []byte, handle func(Message) error) error {
 	conn, err := s.Dial(connecting, at)
 	if err != nil {
@@ -243,8 +255,9 @@ func (s *Streams) AskAddressWithin(ctx, connecting context.Context, at netip.Add
 	return s.talk(ctx, &Stream{conn: conn}, swim.ID{}, Question{Head: question}, handle)
 }
 
-// talk sends a question over a stream that we dialled, after the greetings if the stream is new, and passes each answer
-// to handle. It then keeps the stream for the member keepFor if possible, or closes it if keepFor is zero.
+// talk sends a question over a stream that we dialled, after the greetings if the stream is new,
+// and passes each answer to handle. It then keeps the stream for the member keepFor if possible, or
+// closes it if keepFor is zero.
 func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, question Question, handle func(Message) error) (err error) {
 	conn := opened.conn
 	last := keepFor == swim.ID{}
@@ -296,7 +309,8 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	}
 }
 
-// Accept passes incoming connections to serve, which calls [Streams.Serve], until the node is closed.
+// Accept passes incoming connections to serve, which calls [Streams.Serve], until the node is
+// closed.
 func (s *Streams) Accept(serve func(net.Conn) error) {
 	defer s.kept.closeAll()
 	for {
@@ -345,11 +359,11 @@ func (s *Streams) next(opened *Stream) (Message, error) {
 	return opened.read(s.cfg.MaxMessage)
 }
 
-// renewDeadline resets an accepted stream's deadline to allow for the transfer of s.allowance bytes. It reports false if the
-// transport has too many such streams.
+// renewDeadline resets an accepted stream's deadline to allow for the transfer of s.allowance
+// bytes. It reports false if the transport has too many such streams.
 //
-// It is called again for each full record, so that a transfer that shares a narrow link with many others is not cut off
-// and repeated. A caller that sends only a few bytes at a time gains nothing.
+// It is called again for each full record, so that a transfer that shares a narrow link with many
+// others is not cut off and repeated. A caller that sends only a few bytes at a time gains nothing.
 func (s *Stream) renewDeadline() bool {
 	if s.allowance == 0 {
 		return true
@@ -361,8 +375,9 @@ func (s *Stream) renewDeadline() bool {
 	return true
 }
 
-// Serve passes the first message of a connection to answer, and further ones if both sides keep it. These get
-// no empty record, so the dialler repeats them after any failure. All of them may be handled twice.
+// Serve passes the first message of a connection to answer, and further ones if both sides keep it.
+// These get no empty record, so the dialler repeats them after any failure. All of them may be
+// handled twice.
 //
 // A dialler without the key is sent nothing. The error is a [StrangerError] then.
 func (s *Streams) Serve(conn net.Conn, answer func(*Stream, Message) error) error {
@@ -383,7 +398,8 @@ func (s *Streams) Serve(conn net.Conn, answer func(*Stream, Message) error) erro
 	}
 }
 
-// awaitNext reports whether another message begins before the idle timeout, and the stream's encryption keys are still current.
+// awaitNext reports whether another message begins before the idle timeout, and the stream's
+// encryption keys are still current.
 func (s *Streams) awaitNext(opened *Stream) bool {
 	_ = opened.conn.SetDeadline(time.Now().Add(2 * keptTime)) // If the transport has no deadlines, the other side closes the stream.
 	err := opened.readRecord()

@@ -11,16 +11,19 @@ import (
 
 var errStalled = errors.New("selkie: the stream makes no progress")
 
-// A watchdog ends the context of a stream that makes no progress. A stream that is merely slow has no time limit.
+// A watchdog ends the context of a stream that makes no progress. A stream that is merely slow has
+// no time limit.
 //
-// A large question on a shared link may take minutes, which is too long to wait for the diagnosis of a
-// firewall. The watchdog therefore reports an open stream as soon as it has been quiet for quietTime.
+// A large question on a shared link may take minutes, which is too long to wait for the diagnosis
+// of a firewall. The watchdog therefore reports an open stream as soon as it has been quiet for
+// quietTime.
 type watchdog struct {
 	stalled, report func()
 	silence         time.Duration
 	transfer        time.Duration // transfer is how long the bytes whose progress cannot be seen take on an otherwise idle link.
 	asking          *atomic.Int32
-	// isPaced says that the question belongs to replication, which has other ways to try if its stream stalls.
+	// isPaced says that the question belongs to replication, which has other ways to try if its
+	// stream stalls.
 	isPaced bool
 
 	mu        sync.Mutex
@@ -32,14 +35,16 @@ type watchdog struct {
 }
 
 const (
-	// maxSharing bounds by what factor other streams extend the time for a paced transfer. They may be stalled too.
+	// maxSharing bounds by what factor other streams extend the time for a paced transfer. They may
+	// be stalled too.
 	maxSharing = 8
-	// quietTime exceeds the time that a 256 kbit/s link needs to carry the initial send window for streams.
+	// quietTime exceeds the time that a 256 kbit/s link needs to carry the initial send window for
+	// streams.
 	quietTime = 3 * time.Second
 )
 
-// IsCrowded reports whether so many transfers of ours are running that they may fill the link. If none has succeeded for a
-// minute, they are more likely stuck. s may be nil.
+// IsCrowded reports whether so many transfers of ours are running that they may fill the link. If
+// none has succeeded for a minute, they are more likely stuck. s may be nil.
 func (s *Streams) IsCrowded() bool {
 	return s != nil && s.asking.Load() > maxSharing && time.Since(*s.moved.Load()) < time.Minute
 }
@@ -81,7 +86,8 @@ func (w *watchdog) check() {
 	}
 }
 
-// judge reports whether the stream is to be reported, and whether it is to be given up. Otherwise it sets the timer again.
+// judge reports whether the stream is to be reported, and whether it is to be given up. Otherwise
+// it sets the timer again.
 func (w *watchdog) judge() (isQuiet, isStalled bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,8 +108,8 @@ func (w *watchdog) judge() (isQuiet, isStalled bool) {
 	return isQuiet, isStalled
 }
 
-// allowed returns for how long an open stream may show no progress. Other questions share the link, including those that
-// began after this one. The mutex is held.
+// allowed returns for how long an open stream may show no progress. Other questions share the link,
+// including those that began after this one. The mutex is held.
 func (w *watchdog) allowed() time.Duration {
 	w.company = max(w.company, w.asking.Load())
 	sharing := 1 + w.company/2

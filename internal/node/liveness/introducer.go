@@ -9,7 +9,8 @@ import (
 )
 
 // An introducer decides which introductions (rule 3.11) are repeated over a stream. Without that, a
-// node whose datagrams are blocked would accuse every member that it has only heard of. The loop owns it.
+// node whose datagrams are blocked would accuse every member that it has only heard of. The loop
+// owns it.
 type introducer struct {
 	isUnreached func(swim.ID) bool    // isUnreached reports whether an active member has never answered us.
 	waiting     []waitingIntroduction // The oldest entry comes first.
@@ -21,7 +22,8 @@ type waitingIntroduction struct {
 	due    swim.Instant
 }
 
-// maxWaitingIntroductions exceeds the number of unanswered introductions that the protocol core can have at once.
+// maxWaitingIntroductions exceeds the number of unanswered introductions that the protocol core can
+// have at once.
 const maxWaitingIntroductions = 16
 
 func (i *introducer) isIntroduction(to swim.ID, packet link.Packet) bool {

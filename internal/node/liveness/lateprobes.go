@@ -1,13 +1,14 @@
 package liveness
 
-// lateProbes finds out whether the paths are longer than the protocol expects. Each late probe asks other members for
-// help and opens connections, which multiplies the traffic. The loop owns it.
+// lateProbes finds out whether the paths are longer than the protocol expects. Each late probe asks
+// other members for help and opens connections, which multiplies the traffic. The loop owns it.
 type lateProbes struct {
 	begun, answered uint64 // These are the core's counts of probes as of its latest timer event.
 	isLate          bool   // The running probe has reached its indirect stage.
 
-	// score rises with each probe that is answered late, and falls three times as fast with each punctual one, so it
-	// grows only while more than three in four are late. Lost packets alone rarely cause that.
+	// score rises with each probe that is answered late, and falls three times as fast with each
+	// punctual one, so it grows only while more than three in four are late. Lost packets alone
+	// rarely cause that.
 	score    int
 	areUsual bool // The score has reached maxLateScore, and has not been zero since.
 }

@@ -61,8 +61,9 @@ func NewMonitor(cfg Config) *Monitor {
 	}
 }
 
-// FollowProbe tracks the current probe after a timer event. sent holds the packets that the core sent for that event. If the
-// probe reaches its indirect stage, its ping is also sent over a stream.
+// FollowProbe tracks the current probe after a timer event. sent holds the packets that the core
+// sent for that event. If the probe reaches its indirect stage, its ping is also sent over a
+// stream.
 func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID]) {
 	target, isOpen := m.loop.Core().Probing()
 	if timer == swim.TimerProbe {
@@ -84,7 +85,8 @@ func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID
 	}
 }
 
-// WhyProbesAreLate returns a problem description if nearly all probes are answered late, and otherwise "".
+// WhyProbesAreLate returns a problem description if nearly all probes are answered late, and
+// otherwise "".
 func (m *Monitor) WhyProbesAreLate() string {
 	if !m.late.areUsual || m.loop.Core().NumActive() == 0 {
 		return ""
@@ -101,7 +103,8 @@ func (m *Monitor) FailedProbe(id swim.ID, incarnation uint64) FailedProbe {
 	return m.prober.failed.of(id, incarnation)
 }
 
-// CheckPort tests whether a member's process is gone, and tells the core. The test of a suspect may have to wait for its turn.
+// CheckPort tests whether a member's process is gone, and tells the core. The test of a suspect may
+// have to wait for its turn.
 func (m *Monitor) CheckPort(to swim.ID) {
 	switch {
 	case !m.isSuspect(to):
@@ -124,7 +127,8 @@ func (m *Monitor) isSuspect(id swim.ID) bool {
 	return known.ID == id && known.State == swim.Suspect
 }
 
-// UpdateStreams opens the idle stream that the core asks for, and ends those that are no longer needed.
+// UpdateStreams opens the idle stream that the core asks for, and ends those that are no longer
+// needed.
 func (m *Monitor) UpdateStreams() { m.watcher.follow() }
 
 // ServeStream keeps the idle stream of another member until it ends.
@@ -133,10 +137,12 @@ func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.watcher.se
 // HoldsStreams reports whether an idle stream of ours and one of another member are open.
 func (m *Monitor) HoldsStreams() bool { return m.watcher.hasOpen(true) && m.watcher.hasOpen(false) }
 
-// AwaitGoodbyes waits until the final messages queued on idle streams have been written, or the context ends.
+// AwaitGoodbyes waits until the final messages queued on idle streams have been written, or the
+// context ends.
 func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.watcher.awaitGoodbyes(ctx) }
 
-// NoteDatagram notes that a valid datagram has arrived. packet is zero if the datagram carried a [link.Message].
+// NoteDatagram notes that a valid datagram has arrived. packet is zero if the datagram carried a
+// [link.Message].
 func (m *Monitor) NoteDatagram(packet link.Packet) {
 	m.hasDatagram = true
 	for _, answer := range []swim.Message{swim.MessageAck, swim.MessageFeed} {
@@ -149,15 +155,16 @@ func (m *Monitor) NoteDatagram(packet link.Packet) {
 // NoteStreamPacket notes that a packet of the protocol has arrived over a stream.
 func (m *Monitor) NoteStreamPacket() { m.hasStreamPacket = true }
 
-// OnlyStreamsArrive reports whether members have answered over streams, while no datagram has ever arrived. That is
-// the mark of a firewall. A node that is merely slow or loses packets gets some datagrams.
+// OnlyStreamsArrive reports whether members have answered over streams, while no datagram has ever
+// arrived. That is the mark of a firewall. A node that is merely slow or loses packets gets some
+// datagrams.
 func (m *Monitor) OnlyStreamsArrive() bool {
 	return m.hasStreamPacket && !m.hasDatagram && m.client.HasSecondWay()
 }
 
-// DivertAnnounce sends an outgoing packet over a stream if it asks a member for its list and only streams arrive. It
-// reports whether it did. The datagram must not be sent as well, because its lost answer would use up the member's
-// rate limit (rule 9.4).
+// DivertAnnounce sends an outgoing packet over a stream if it asks a member for its list and only
+// streams arrive. It reports whether it did. The datagram must not be sent as well, because its
+// lost answer would use up the member's rate limit (rule 9.4).
 func (m *Monitor) DivertAnnounce(to swim.ID, packet []byte) bool {
 	if !m.OnlyStreamsArrive() || !m.loop.Core().Reached(to) || !link.ReadPacket(packet).Is(swim.MessageAnnounce) {
 		return false
@@ -166,9 +173,9 @@ func (m *Monitor) DivertAnnounce(to swim.ID, packet []byte) bool {
 	return true
 }
 
-// NoteSent times an outgoing packet if it is a ping or an introduction, and remembers the latter. A member answers one
-// announce in half a period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between,
-// unless the answer is not late by then.
+// NoteSent times an outgoing packet if it is a ping or an introduction, and remembers the latter. A
+// member answers one announce in half a period (rule 9.4), and is a suspect after a whole one, so
+// the repetition is due in between, unless the answer is not late by then.
 func (m *Monitor) NoteSent(to swim.ID, packet []byte) {
 	switch header := link.ReadPacket(packet); {
 	case header.Is(swim.MessagePing):
@@ -185,9 +192,9 @@ func (m *Monitor) NoteSent(to swim.ID, packet []byte) {
 // Due returns when to call Run.
 func (m *Monitor) Due() swim.Instant { return min(m.introducer.due(), m.suspects.due(), m.watcher.due) }
 
-// Run repeats the unanswered introductions over streams. Each gets a single connection, because others
-// may have made the address up. A busy node that receives datagrams repeats none: its answers are merely late.
-// Run also begins the port tests that have waited.
+// Run repeats the unanswered introductions over streams. Each gets a single connection, because
+// others may have made the address up. A busy node that receives datagrams repeats none: its
+// answers are merely late. Run also begins the port tests that have waited.
 func (m *Monitor) Run() {
 	if m.Due() == loop.Never {
 		return
@@ -206,7 +213,8 @@ func (m *Monitor) sendPacket(to swim.ID, packet []byte, logged string) {
 	m.SendByStream(to, link.Question{Head: head, Payload: packet}, logged)
 }
 
-// SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and logs the outcome.
+// SendByStream sends a packet of the protocol over a single connection, hands the answers to the
+// core, and logs the outcome.
 func (m *Monitor) SendByStream(to swim.ID, question link.Question, logged string) {
 	timeout := max(m.loop.Core().Config().Period, m.client.RoundTrips().StreamTime(to))
 	m.stopwatch.cancel(to)

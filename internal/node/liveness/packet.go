@@ -12,8 +12,9 @@ import (
 // An askFunc is Ask or AskOnce of [link.Streams].
 type askFunc = func(context.Context, swim.ID, link.Question, func(link.Message) error) error
 
-// exchangePacket sends a packet of the protocol over a stream, and runs receive on the loop for each packet that
-// answers it. It waits for at most the timeout, so it must not be called on the loop.
+// exchangePacket sends a packet of the protocol over a stream, and runs receive on the loop for
+// each packet that answers it. It waits for at most the timeout, so it must not be called on the
+// loop.
 func exchangePacket(env *loop.Env, ask askFunc, to swim.ID, question link.Question, timeout time.Duration, receive func(link.Packet)) error {
 	ctx, cancel := context.WithTimeout(env.Context(), timeout)
 	defer cancel()

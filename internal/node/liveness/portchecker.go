@@ -14,9 +14,9 @@ import (
 	tcp "github.com/selkie-go/selkie/transport/stream"
 )
 
-// A portChecker checks for the core whether the process of a member is gone. It opens a connection, which
-// the machine refuses if no process listens, and then sends a datagram with our introduction. On foca's wire
-// there is only the datagram.
+// A portChecker checks for the core whether the process of a member is gone. It opens a connection,
+// which the machine refuses if no process listens, and then sends a datagram with our introduction.
+// On foca's wire there is only the datagram.
 type portChecker struct {
 	env               *loop.Env
 	period, roundTrip time.Duration
@@ -32,8 +32,8 @@ type portChecker struct {
 	count, refused, dropped uint64
 }
 
-// maxDials is how many dials run at once. Others are dropped, as are those that a busy node cannot afford: the core
-// waits for none.
+// maxDials is how many dials run at once. Others are dropped, as are those that a busy node cannot
+// afford: the core waits for none.
 const maxDials = 64
 
 // dial checks whether the process of a member is gone, and passes the result to the core. The loop
@@ -86,7 +86,8 @@ func (d *portChecker) take(to swim.ID, result swim.Dialled) {
 	if d.refused++; d.streams == nil || d.refuser == nil {
 		return
 	}
-	// A dying process may close its UDP socket last, so an early datagram may not be refused (rule 11.3).
+	// A dying process may close its UDP socket last, so an early datagram may not be refused
+	// (rule 11.3).
 	waits := []time.Duration{d.roundTrip / 64, d.roundTrip / 16, d.roundTrip / 4}
 	if !d.isReached(to) { // Other members may have made the address up, so it gets only one datagram.
 		waits = waits[2:]
@@ -96,7 +97,8 @@ func (d *portChecker) take(to swim.ID, result swim.Dialled) {
 	}
 }
 
-// byDatagram returns a check that sends one datagram per wait until the machine refuses, or nil if the transport cannot tell.
+// byDatagram returns a check that sends one datagram per wait until the machine refuses, or nil if
+// the transport cannot tell.
 func (d *portChecker) byDatagram(to swim.ID, ifRefused swim.Dialled, waits ...time.Duration) portCheck {
 	if d.refuser == nil {
 		return nil

@@ -37,7 +37,8 @@ func (p *streamProber) started(packets []swim.Datagram[swim.ID]) {
 	}
 }
 
-// begin returns the member to probe over a stream, if any. unanswered is the target of the core's current probe.
+// begin returns the member to probe over a stream, if any. unanswered is the target of the core's
+// current probe.
 func (p *streamProber) begin(unanswered swim.ID) (to swim.ID, ok bool) {
 	if p.to == (swim.ID{}) || p.to != unanswered || p.running {
 		return swim.ID{}, false
@@ -83,7 +84,8 @@ func (p *streamProber) tryStream(unanswered swim.ID) {
 	})
 }
 
-// A FailedProbe says over which paths a member was probed without an answer. It has the fields of the public type.
+// A FailedProbe says over which paths a member was probed without an answer. It has the fields of
+// the public type.
 type FailedProbe struct {
 	Time    time.Time
 	Helpers int

@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A stopwatch times the core's pings and introductions, and passes the results to the estimates of round trips. It also
-// takes answers that come too late for the core. The loop owns it.
+// A stopwatch times the core's pings and introductions, and passes the results to the estimates of
+// round trips. It also takes answers that come too late for the core. The loop owns it.
 type stopwatch struct {
 	trips   *pace.RoundTrips
 	running []timing // The oldest entry comes first.
@@ -22,7 +22,8 @@ type timing struct {
 	began  time.Time
 }
 
-// maxTimings exceeds the number of unanswered introductions and pings that the protocol core can have at once.
+// maxTimings exceeds the number of unanswered introductions and pings that the protocol core can
+// have at once.
 const maxTimings = 12
 
 // sent notes a question in a datagram. An earlier one to the same member was probably lost.
@@ -34,8 +35,8 @@ func (s *stopwatch) sent(to swim.ID, answer swim.Message) {
 	s.running = append(s.running, timing{to, answer, time.Now()})
 }
 
-// cancel stops timing a member. A question over a stream is answered in a datagram too, which must not count as the
-// answer to an earlier one.
+// cancel stops timing a member. A question over a stream is answered in a datagram too, which must
+// not count as the answer to an earlier one.
 func (s *stopwatch) cancel(member swim.ID) {
 	s.running = slices.DeleteFunc(s.running, func(t timing) bool { return t.to == member })
 }

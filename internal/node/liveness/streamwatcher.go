@@ -15,8 +15,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A streamWatcher keeps an idle stream to the next member on the ring, so that a crash shows at once, and accepts such streams
-// from other members (rule 11.1). The loop owns it.
+// A streamWatcher keeps an idle stream to the next member on the ring, so that a crash shows at
+// once, and accepts such streams from other members (rule 11.1). The loop owns it.
 type streamWatcher struct {
 	env      *loop.Env
 	core     holdRecords
@@ -54,10 +54,12 @@ type heldStream struct {
 }
 
 const (
-	// maxTaken limits incoming idle streams. Early in a mass join, the seed is every member's successor on the ring.
+	// maxTaken limits incoming idle streams. Early in a mass join, the seed is every member's
+	// successor on the ring.
 	maxTaken   = 8
 	maxOpening = 4
-	// minOpenTimeout is the minimum timeout for opening a stream. It lets TCP retransmit a lost segment.
+	// minOpenTimeout is the minimum timeout for opening a stream. It lets TCP retransmit a lost
+	// segment.
 	minOpenTimeout = 2 * time.Second
 )
 
@@ -66,7 +68,8 @@ var (
 	errDeclined = errors.New("selkie: the member does not want the stream")
 )
 
-// follow ends unneeded streams, opens the stream that the core wants, and spreads which members run older releases (rule 11.6).
+// follow ends unneeded streams, opens the stream that the core wants, and spreads which members run
+// older releases (rule 11.6).
 func (h *streamWatcher) follow() {
 	self := h.core.Self()
 	to, isWanted := h.core.Held()
@@ -95,8 +98,8 @@ func (h *streamWatcher) follow() {
 	}
 }
 
-// openIfDue opens the stream that the core asks for, unless the node is busy or still reads its member list.
-// In a mass join, the next member on the ring changes many times.
+// openIfDue opens the stream that the core asks for, unless the node is busy or still reads its
+// member list. In a mass join, the next member on the ring changes many times.
 func (h *streamWatcher) openIfDue() {
 	h.due = loop.Never
 	to, isWanted := h.core.Held()
@@ -115,7 +118,8 @@ func (h *streamWatcher) hasOpen(isOurs bool) bool {
 	return slices.ContainsFunc(h.open, func(s *heldStream) bool { return s.isOurs == isOurs })
 }
 
-// mayHold reports whether a stream is between two active members, and uses the current encryption keys.
+// mayHold reports whether a stream is between two active members, and uses the current encryption
+// keys.
 func (h *streamWatcher) mayHold(s *heldStream) bool {
 	self := h.core.Self()
 	return self.Active() && self.ID == s.self && loop.IsActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
@@ -142,7 +146,8 @@ func (h *streamWatcher) begin(s *heldStream) {
 	})
 }
 
-// dial asks for a stream. Members of release 0.2 would count that as an error, so they are not asked.
+// dial asks for a stream. Members of release 0.2 would count that as an error, so they are not
+// asked.
 func (h *streamWatcher) dial(ctx context.Context, s *heldStream) (*link.Held, link.Message, error) {
 	theirs, err := h.features.Of(ctx, s.peer)
 	if err != nil {
@@ -211,7 +216,8 @@ func (h *streamWatcher) read(s *heldStream, held *link.Held) {
 	}
 }
 
-// take handles a message from the peer. The final message of a leaving member contains a packet that announces the leave.
+// take handles a message from the peer. The final message of a leaving member contains a packet
+// that announces the leave.
 func (h *streamWatcher) take(s *heldStream, m link.Message) {
 	switch {
 	case m.From != s.peer:
@@ -232,7 +238,8 @@ func (h *streamWatcher) remove(s *heldStream) {
 	}
 }
 
-// release ends a stream with a final message. Otherwise the peer would see the stream break before it hears of our leave.
+// release ends a stream with a final message. Otherwise the peer would see the stream break before
+// it hears of our leave.
 func (h *streamWatcher) release(s *heldStream) {
 	var packet []byte
 	if h.core.Self().State == swim.Left {
@@ -243,7 +250,8 @@ func (h *streamWatcher) release(s *heldStream) {
 	h.remove(s)
 }
 
-// write sends a message in the background, after all earlier messages. KindDone or an error closes the stream.
+// write sends a message in the background, after all earlier messages. KindDone or an error closes
+// the stream.
 func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 	earlier, done := s.written, make(chan struct{})
 	s.written = done
@@ -259,7 +267,8 @@ func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 	})
 }
 
-// awaitGoodbyes waits for the last messages of the released streams, or for the context. It must not run on the loop.
+// awaitGoodbyes waits for the last messages of the released streams, or for the context. It must
+// not run on the loop.
 func (h *streamWatcher) awaitGoodbyes(ctx context.Context) {
 	var all []<-chan struct{}
 	h.env.DoIfOpen(func() { all = slices.Clone(h.goodbyes) })

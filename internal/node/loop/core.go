@@ -10,9 +10,10 @@ import (
 
 // Core has the methods of [swim.Core] that a node uses.
 //
-// It is an interface for the sake of the compiler, which compiles all of that generic type again in each package that
-// can see it, even through a private field. That took seconds for each part, and for each package of a program that
-// imports selkie. So no other package of a node may name the type.
+// It is an interface for the sake of the compiler, which compiles all of that generic type again in
+// each package that can see it, even through a private field. That took seconds for each part, and
+// for each package of a program that imports selkie. So no other package of a node may name the
+// type.
 type Core interface {
 	Records
 
@@ -51,7 +52,8 @@ type Core interface {
 	UseConnections(hadHandshake func(with swim.ID, within time.Duration) bool)
 }
 
-// NewCore calls [swim.NewWithHandler]. It must not be inlined, or its callers would compile the generic core again.
+// NewCore calls [swim.NewWithHandler]. It must not be inlined, or its callers would compile the
+// generic core again.
 //
 //go:noinline
 func NewCore(self swim.ID, cfg swim.Config, codec swim.Codec[swim.ID], random *rand.Rand, handler swim.BroadcastHandler[swim.ID]) (Core, error) {

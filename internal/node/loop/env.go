@@ -15,9 +15,9 @@ import (
 // ErrClosed is the error of calls to a node that was closed.
 var ErrClosed = errors.New("selkie: node is closed")
 
-// An Env is what all parts of a node share: its lifetime, its clock, its log, and a way to run functions on the event loop. It
-// holds no protocol state. Parts wait for answers, lookups and the disk on goroutines of their own, and hand the results to the
-// loop.
+// An Env is what all parts of a node share: its lifetime, its clock, its log, and a way to run
+// functions on the event loop. It holds no protocol state. Parts wait for answers, lookups and the
+// disk on goroutines of their own, and hand the results to the loop.
 type Env struct {
 	log     *slog.Logger
 	started time.Time
@@ -51,7 +51,8 @@ func (e *Env) Cancel() { e.end() }
 // Stopped returns a channel that is closed when the loop has ended.
 func (e *Env) Stopped() <-chan struct{} { return e.stopped }
 
-// MarkStopped makes all further calls fail with [ErrClosed]. The loop calls it once, as its last step.
+// MarkStopped makes all further calls fail with [ErrClosed]. The loop calls it once, as its last
+// step.
 func (e *Env) MarkStopped() { close(e.stopped) }
 
 // Go runs f on a new goroutine of the node.
@@ -70,8 +71,8 @@ type Call struct {
 	isQuiet bool
 }
 
-// Run runs the function and then flush, which makes its effects visible. Only then does the caller go on. It reports
-// whether the call may have caused work for the loop.
+// Run runs the function and then flush, which makes its effects visible. Only then does the caller
+// go on. It reports whether the call may have caused work for the loop.
 func (c Call) Run(flush func()) bool {
 	if c.f(); !c.isQuiet {
 		flush()
@@ -83,7 +84,8 @@ func (c Call) Run(flush func()) bool {
 // Never is later than anything that is due.
 const Never = swim.Instant(math.MaxInt64)
 
-// ClockStart is the time of the clock when the node starts. It is not 0, because that instant means never.
+// ClockStart is the time of the clock when the node starts. It is not 0, because that instant means
+// never.
 const ClockStart = swim.Instant(time.Second)
 
 // Clock returns the current time on the monotonic clock that the protocol core uses.
@@ -109,7 +111,8 @@ func (e *Env) DoIfOpen(f func()) { _ = e.Do(f) }
 // DoErr runs f on the loop, and returns the error of f or [ErrClosed].
 func (e *Env) DoErr(f func() error) error { return e.doErr(f, false) }
 
-// DoQuietly is like DoErr, but saves a loop iteration. f may send a message, but must not change the core or imminent deadlines.
+// DoQuietly is like DoErr, but saves a loop iteration. f may send a message, but must not change
+// the core or imminent deadlines.
 func (e *Env) DoQuietly(f func() error) error { return e.doErr(f, true) }
 
 func (e *Env) doErr(f func() error, isQuiet bool) error {

@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Loop holds the protocol state, which one goroutine owns. Only the node and the components that need much of the core's API
-// get the Loop. Other components get its [Records], or individual callbacks.
+// A Loop holds the protocol state, which one goroutine owns. Only the node and the components that
+// need much of the core's API get the Loop. Other components get its [Records], or individual
+// callbacks.
 type Loop struct {
 	*Env
 	core    Core
@@ -23,7 +24,8 @@ type Loop struct {
 type Config struct {
 	Log  *slog.Logger // Log must never block.
 	Wire Wire
-	// Receive handles a packet of the protocol that came inside a message. It is called on the loop.
+	// Receive handles a packet of the protocol that came inside a message. It is called on the
+	// loop.
 	Receive func(link.Packet)
 }
 
@@ -34,8 +36,8 @@ func New(cfg Config) *Loop {
 	return l
 }
 
-// SetCore gives the loop its core, before the node starts. The core cannot be made earlier, because its packet
-// size depends on parts that need the loop.
+// SetCore gives the loop its core, before the node starts. The core cannot be made earlier, because
+// its packet size depends on parts that need the loop.
 func (l *Loop) SetCore(core Core) { l.core = core }
 
 // Core returns the protocol's state machine.
@@ -81,7 +83,8 @@ func (l *Loop) IsActiveAt(at swim.Addr) bool {
 	return ok && m.Active()
 }
 
-// AnswerPacket handles a packet of the protocol from a stream, and returns the core's replies. The loop calls it.
+// AnswerPacket handles a packet of the protocol from a stream, and returns the core's replies. The
+// loop calls it.
 func (l *Loop) AnswerPacket(m link.Message) (answers [][]byte, err error) {
 	packet := link.ReadPacket(m.Body)
 	if packet.From != m.From {

@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// A Notifier wakes all goroutines that wait for a change. A waiter calls Next before it looks at the state, so it
-// neither polls nor misses a change. The zero value is ready for use, and any goroutine may call it.
+// A Notifier wakes all goroutines that wait for a change. A waiter calls Next before it looks at
+// the state, so it neither polls nor misses a change. The zero value is ready for use, and any
+// goroutine may call it.
 type Notifier struct {
 	mu   sync.Mutex
 	next chan struct{} // next is nil if nobody has called Next since the last Notify.
@@ -38,8 +39,9 @@ type waiter struct {
 	done  chan struct{}
 }
 
-// Await waits for a condition on state that the loop owns. The loop calls holds after each of its turns, beginning
-// with the next one, until it reports true. The error is [ErrClosed] or the cause of the context's end.
+// Await waits for a condition on state that the loop owns. The loop calls holds after each of its
+// turns, beginning with the next one, until it reports true. The error is [ErrClosed] or the cause
+// of the context's end.
 func (e *Env) Await(ctx context.Context, holds func() bool) error {
 	w := &waiter{holds, make(chan struct{})}
 	if err := e.Do(func() { e.waiters = append(e.waiters, w) }); err != nil {
@@ -56,7 +58,8 @@ func (e *Env) Await(ctx context.Context, holds func() bool) error {
 	}
 }
 
-// WakeWaiters ends the calls of Await whose conditions hold. The loop calls it after each iteration.
+// WakeWaiters ends the calls of Await whose conditions hold. The loop calls it after each
+// iteration.
 func (e *Env) WakeWaiters() {
 	e.waiters = slices.DeleteFunc(e.waiters, func(w *waiter) bool {
 		if !w.holds() {

@@ -7,8 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// The last tags of a member that has left say whether it only restarts, in which case its services stay in use. A node
-// that has missed those tags asks the other members for them, but not for long, because nobody may have them.
+// The last tags of a member that has left say whether it only restarts, in which case its services
+// stay in use. A node that has missed those tags asks the other members for them, but not for long,
+// because nobody may have them.
 const (
 	departureSearchTime = 2 * time.Second
 	maxDepartures       = 64

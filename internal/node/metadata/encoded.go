@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// Encoded is the name, keys and tags of a member. It stays encoded, because many small strings take many
-// times the memory:
+// Encoded is the name, keys and tags of a member. It stays encoded, because many small strings take
+// many times the memory:
 //
 //	name | ids of the keys that the member accepts, of which the first one encrypts | (key | value) …
 //
@@ -20,7 +20,8 @@ type Encoded string
 // noMetadata has no name, key or tag.
 const noMetadata Encoded = "\x00\x00"
 
-// MaxSize is the maximum size in bytes of an encoded name and tags. It equals the public constant MaxMetadata.
+// MaxSize is the maximum size in bytes of an encoded name and tags. It equals the public constant
+// MaxMetadata.
 const MaxSize = 64 << 10
 
 // maxEncodedMetadata is the most bytes of metadata.
@@ -88,7 +89,8 @@ func (m Encoded) Keys() (ids []sealed.KeyID) {
 	return ids
 }
 
-// Weight returns the member's weight in rendezvous hashing, which is 1 unless it has a valid weight tag.
+// Weight returns the member's weight in rendezvous hashing, which is 1 unless it has a valid weight
+// tag.
 func (m Encoded) Weight() int {
 	tag, ok := m.Tag(weightTag)
 	if !ok {

@@ -73,8 +73,8 @@ func (s *Store) changeTags(f func(*ownTags) error) error {
 	})
 }
 
-// announce changes our service offers or drain status. It fails after the node has left, because no member would learn of the
-// change.
+// announce changes our service offers or drain status. It fails after the node has left, because no
+// member would learn of the change.
 func (s *Store) announce(f func(*ownTags)) error {
 	return s.changeTags(func(t *ownTags) error {
 		if !s.core.Self().Active() {
@@ -85,7 +85,8 @@ func (s *Store) announce(f func(*ownTags)) error {
 	})
 }
 
-// Publish publishes the metadata with which the node starts. A reason that is not empty makes it start drained.
+// Publish publishes the metadata with which the node starts. A reason that is not empty makes it
+// start drained.
 func (s *Store) Publish(name string, keys []sealed.KeyID, tags map[string]string, offers []servicetag.Offer, drainReason string) error {
 	own := ownTags{program: tags}.clone()
 	own.offer(offers)

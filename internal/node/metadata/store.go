@@ -18,8 +18,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Store has the names and tags of all members, and fetches missing ones. Small items travel in packets of the core,
-// and many or large ones over a stream. The maps of release 0.2 share these streams, and their items are passed on.
+// A Store has the names and tags of all members, and fetches missing ones. Small items travel in
+// packets of the core, and many or large ones over a stream. The maps of release 0.2 share these
+// streams, and their items are passed on.
 type Store struct {
 	loop  *loop.Loop
 	core  loop.Core
@@ -47,7 +48,8 @@ type Store struct {
 type Config struct {
 	Loop    *loop.Loop    // The loop must already have its core.
 	Streams *link.Streams // Streams is nil if the transport has no streams.
-	// ExchangeMapItem handles an item of the maps of release 0.2, and returns answers of at most maxBytes.
+	// ExchangeMapItem handles an item of the maps of release 0.2, and returns answers of at most
+	// maxBytes.
 	ExchangeMapItem func(item []byte, maxBytes int) ([][]byte, error)
 	// CopyMaps is called with the member that has let us in, as soon as we have its member list.
 	CopyMaps func(seed swim.ID)
@@ -105,8 +107,9 @@ func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte,
 	return s.names.Exchange(time.Now(), item, room)
 }
 
-// handleItems returns the answers to the items of a stream. It applies all metadata in one loop iteration, and map items off the
-// loop, because those may run a merge function. expected is the number of updates to preallocate for.
+// handleItems returns the answers to the items of a stream. It applies all metadata in one loop
+// iteration, and map items off the loop, because those may run a merge function. expected is the
+// number of updates to preallocate for.
 func (s *Store) handleItems(items []byte, expected, room int) (answers [][]byte, err error) {
 	collect := func(more [][]byte, err error) {
 		s.loop.LogDropped(err)
@@ -148,7 +151,8 @@ func (s *Store) TakeItems(items []byte) error {
 // A member that was away for days answers with a question about deletions.
 var errNoEntries = errors.New("selkie: the member has not answered with its entries")
 
-// Joined sends our metadata to the member that we joined through, which is about to announce us to the cluster.
+// Joined sends our metadata to the member that we joined through, which is about to announce us to
+// the cluster.
 func (s *Store) Joined() {
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
@@ -176,7 +180,8 @@ func (s *Store) NoteFeed(from swim.ID) {
 // That suffices for a usual list of seeds, and spares a cluster in which every member is one.
 const maxPushes = 4
 
-// push sends our metadata over a stream. The first seed does not need that, because it gets it with the copy.
+// push sends our metadata over a stream. The first seed does not need that, because it gets it with
+// the copy.
 //
 // TODO: If dozens of members with such metadata start at the same instant, their copies are
 // incomplete, and a few are still reported without it, in about one start of 30.
@@ -201,7 +206,8 @@ func (s *Store) sendOwn(to swim.ID) {
 	}
 }
 
-// copy exchanges entries with the member that has let us in, as soon as we have its list of members.
+// copy exchanges entries with the member that has let us in, as soon as we have its list of
+// members.
 func (s *Store) copy() {
 	seed := s.seed
 	if seed == (swim.ID{}) || s.fetching || s.core.Reading() {
@@ -225,7 +231,8 @@ func (s *Store) copyMetadata(from swim.ID) {
 	s.fetch(from, items...)
 }
 
-// CopyOnce fetches all missing metadata, unless a copy has begun. A node needs it if a member found it before any seed did.
+// CopyOnce fetches all missing metadata, unless a copy has begun. A node needs it if a member found
+// it before any seed did.
 func (s *Store) CopyOnce(from swim.ID) {
 	if !s.hasCopied && s.mayFetch(from) {
 		s.copyMetadata(from)
@@ -236,7 +243,8 @@ func (s *Store) CopyOnce(from swim.ID) {
 func (s *Store) AllowCopy() { s.hasCopied = false }
 
 const (
-	// A question over a stream has at most maxQuestions items, and a message at most MaxMessage bytes.
+	// A question over a stream has at most maxQuestions items, and a message at most MaxMessage
+	// bytes.
 	maxQuestions = 3
 	MaxMessage   = maxEncodedMetadata + replica.MaxValue + 1<<10
 )
@@ -258,7 +266,8 @@ func (s *Store) fetch(from swim.ID, items ...[]byte) {
 	})
 }
 
-// AskForItems sends items to a member over a stream, and passes the answers to take. It gives up after itemsTime of silence.
+// AskForItems sends items to a member over a stream, and passes the answers to take. It gives up
+// after itemsTime of silence.
 func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, take func(items []byte) error) error {
 	question := link.AppendMessage(nil, link.KindEntries, from, to)
 	for _, item := range items {
@@ -274,7 +283,8 @@ func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [
 
 const itemsTime = 10 * time.Second
 
-// Answer handles the items of a stream, and returns answers that each fit into a message. It must not run on the loop.
+// Answer handles the items of a stream, and returns answers that each fit into a message. It must
+// not run on the loop.
 func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
 	count := 0
 	for range replica.Items(question) {
@@ -318,7 +328,8 @@ func (s *Store) TakeUpdated() (ids []swim.ID) {
 	return ids
 }
 
-// Restore loads the metadata from a saved state. The saved members must already be in the protocol core.
+// Restore loads the metadata from a saved state. The saved members must already be in the protocol
+// core.
 func (s *Store) Restore(snapshot []byte) {
 	for m := range s.core.Known() {
 		s.names.Expect(ownerOf(m.ID), m.Metadata)
@@ -333,8 +344,9 @@ func (s *Store) Restore(snapshot []byte) {
 	}
 }
 
-// FollowSelf keeps our entry at the identity and version that the core announces. The core raises the
-// version if another member knows a higher one (rule 2.6). It reports whether our record has changed.
+// FollowSelf keeps our entry at the identity and version that the core announces. The core raises
+// the version if another member knows a higher one (rule 2.6). It reports whether our record has
+// changed.
 func (s *Store) FollowSelf() bool {
 	self := s.core.Self()
 	if self == s.self {
@@ -356,7 +368,8 @@ func (s *Store) Lacks(m swim.Member[swim.ID]) bool {
 // LacksAny reports whether we still look for the metadata of some member.
 func (s *Store) LacksAny() bool { return s.names.NumMissing() > 0 }
 
-// Expect looks for the metadata that a member has announced, while the member is active and just after it has left.
+// Expect looks for the metadata that a member has announced, while the member is active and just
+// after it has left.
 func (s *Store) Expect(m swim.Member[swim.ID]) {
 	if !m.Active() && !s.addDeparture(m) {
 		m.Metadata = 0
@@ -396,8 +409,8 @@ func (s *Store) Due() swim.Instant {
 	return s.loop.Clock().Add(max(wait, s.untilCopyIsLate()))
 }
 
-// untilCopyIsLate returns how long a busy node goes on relying on the copy from its seed. In a mass join the other
-// members do not have the entries either, and asking them only delays the seed.
+// untilCopyIsLate returns how long a busy node goes on relying on the copy from its seed. In a mass
+// join the other members do not have the entries either, and asking them only delays the seed.
 func (s *Store) untilCopyIsLate() time.Duration {
 	if !s.fetching && !s.core.Reading() {
 		return 0
@@ -435,7 +448,8 @@ func (s *Store) askForMetadata() {
 	}
 }
 
-// reachedMember returns a random active member that has answered us, or zero if there is none besides except.
+// reachedMember returns a random active member that has answered us, or zero if there is none
+// besides except.
 func (s *Store) reachedMember(except swim.ID) (chosen swim.ID) {
 	count := 0
 	for m := range s.core.Active() {

@@ -8,10 +8,12 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// weightTag names the tag with a member's weight in rendezvous hashing. In every release, a member of weight 0 owns nothing.
+// weightTag names the tag with a member's weight in rendezvous hashing. In every release, a member
+// of weight 0 owns nothing.
 const weightTag = "weight"
 
-// parseWeight reads the value of a weightTag. A value that is not a whole number of 0 or more counts as 1.
+// parseWeight reads the value of a weightTag. A value that is not a whole number of 0 or more
+// counts as 1.
 func parseWeight(value string) (weight int, ok bool) {
 	if w, err := strconv.Atoi(value); err == nil && w >= 0 {
 		return w, true
@@ -19,7 +21,8 @@ func parseWeight(value string) (weight int, ok bool) {
 	return 1, false
 }
 
-// ownTags stores service offers and the drain status apart from the application's tags, so that neither overwrites the other.
+// ownTags stores service offers and the drain status apart from the application's tags, so that
+// neither overwrites the other.
 type ownTags struct {
 	program map[string]string // The program's tags may include services and a drain that were set by hand.
 	offers  map[string]string // offers is nil until the first offer.
@@ -70,7 +73,8 @@ func (t *ownTags) resume() {
 	t.isDrained = false
 }
 
-// checkKey returns an error if a tag could be an old copy of an offer or a drain, and so undo a later change.
+// checkKey returns an error if a tag could be an old copy of an offer or a drain, and so undo a
+// later change.
 func (t ownTags) checkKey(key string) error {
 	_, isService := servicetag.NameOf(key)
 	_, isByHand := t.program[key]
@@ -83,13 +87,15 @@ func (t ownTags) checkKey(key string) error {
 	return nil
 }
 
-// hasCopyOfDrain reports whether tags has the drain tag with the latest drain's reason, as a copy of the published tags would.
+// hasCopyOfDrain reports whether tags has the drain tag with the latest drain's reason, as a copy
+// of the published tags would.
 func (t ownTags) hasCopyOfDrain(tags map[string]string) bool {
 	reason, ok := tags[servicetag.Drained]
 	return ok && t.wasDrained && reason == t.reason
 }
 
-// replace replaces the tags of the program. They may be the published ones, with copies of the offers and the drain.
+// replace replaces the tags of the program. They may be the published ones, with copies of the
+// offers and the drain.
 func (t *ownTags) replace(tags map[string]string) error {
 	next := make(map[string]string, len(tags))
 	maps.Copy(next, tags)

@@ -12,12 +12,14 @@ import (
 
 // A Budget limits how much replication traffic a node has in flight.
 //
-// Each transmission is a [Flight], which takes room in a window until it is answered or overdue. The window grows while it is the
-// limit and answers are prompt, and is halved when two members answer late, because a single member may just be slow. Work that
-// can be put off altogether asks [Budget.IsCalm] instead.
+// Each transmission is a [Flight], which takes room in a window until it is answered or overdue.
+// The window grows while it is the limit and answers are prompt, and is halved when two members
+// answer late, because a single member may just be slow. Work that can be put off altogether asks
+// [Budget.IsCalm] instead.
 type Budget struct {
 	trips *RoundTrips
-	// grace is the minimum time to wait for the answer to a datagram. It is zero unless datagrams travel over connections.
+	// grace is the minimum time to wait for the answer to a datagram. It is zero unless datagrams
+	// travel over connections.
 	grace time.Duration
 
 	mu         sync.Mutex
@@ -57,8 +59,8 @@ func NewBudget(trips *RoundTrips) *Budget {
 	return &Budget{trips: trips, window: window{size: initialWindow}, slow: make(map[swim.Addr]time.Time)}
 }
 
-// OverConnections tells the budget that datagrams travel over connections, where they are rarely lost and a retransmission would
-// only queue behind the original. Call it before the first flight.
+// OverConnections tells the budget that datagrams travel over connections, where they are rarely
+// lost and a retransmission would only queue behind the original. Call it before the first flight.
 func (b *Budget) OverConnections() { b.grace = 5 * b.trips.target }
 
 // enqueue returns a new flight. If its channel admitted is nil, the flight may leave at once.
@@ -79,7 +81,8 @@ func (b *Budget) enqueue(t Transmission) *Flight {
 	return f
 }
 
-// Acquire blocks until a transmission may be sent. The caller must end the flight. Any error is context.Cause(ctx).
+// Acquire blocks until a transmission may be sent. The caller must end the flight. Any error is
+// context.Cause(ctx).
 func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
 	f := b.enqueue(t)
 	if f.admitted == nil {
@@ -101,8 +104,9 @@ func (b *Budget) Window() int {
 	return b.window.size
 }
 
-// NextBurst returns how many datagrams a member can be sent at once without making an answer late, given the size and duration of
-// the latest burst. The result is at most 8*count. Soon after the window was cut, only half the delay is allowed.
+// NextBurst returns how many datagrams a member can be sent at once without making an answer late,
+// given the size and duration of the latest burst. The result is at most 8*count. Soon after the
+// window was cut, only half the delay is allowed.
 func (b *Budget) NextBurst(member swim.ID, count int, took time.Duration) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -135,7 +139,8 @@ func (b *Budget) usedUpTo(last Class) (sum load) {
 	return sum
 }
 
-// hasRoom reports whether a flight fits into the window. Each class always has room for one, so nothing starves.
+// hasRoom reports whether a flight fits into the window. Each class always has room for one, so
+// nothing starves.
 func (b *Budget) hasRoom(f *Flight, now time.Time) bool {
 	size := b.window.size
 	if f.what.IsStream && !b.window.isCautious(now) {

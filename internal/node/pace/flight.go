@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A Flight is a transmission that waits for the [Budget] or was admitted. Reporting on a nil Flight does nothing.
+// A Flight is a transmission that waits for the [Budget] or was admitted. Reporting on a nil Flight
+// does nothing.
 type Flight struct {
 	budget   *Budget
 	what     Transmission
@@ -32,12 +33,15 @@ const (
 const (
 	// MinRate is the lowest rate of a link that counts as working, in bytes a second.
 	MinRate = 16 << 10
-	// maxCompany caps the competing traffic that a stream's timeout allows for, as a multiple of the stream's own size.
+	// maxCompany caps the competing traffic that a stream's timeout allows for, as a multiple of
+	// the stream's own size.
 	maxCompany = 8
-	// firstPatience limits how long bulk data occupies the window while there is no sign that our link is slow. The receiver may
-	// be the slow side, which only a flight to another member can show.
+	// firstPatience limits how long bulk data occupies the window while there is no sign that our
+	// link is slow. The receiver may be the slow side, which only a flight to another member can
+	// show.
 	firstPatience = 2 * time.Second
-	// firstSegments is about how many bytes TCP sends in its first round trip. It doubles them with each further one.
+	// firstSegments is about how many bytes TCP sends in its first round trip. It doubles them with
+	// each further one.
 	firstSegments = 14 << 10
 )
 
@@ -79,8 +83,9 @@ func (f *Flight) waitingSince() time.Time {
 	return f.budget.window.waitingSince(f.number, f.departed)
 }
 
-// Patience returns how much longer to wait for an answer, after a pause has passed without one. It is zero unless the answers to
-// earlier flights are still arriving, which shows that this one is in a queue, or unless datagrams travel over connections.
+// Patience returns how much longer to wait for an answer, after a pause has passed without one. It
+// is zero unless the answers to earlier flights are still arriving, which shows that this one is in
+// a queue, or unless datagrams travel over connections.
 func (f *Flight) Patience(pause time.Duration) time.Duration {
 	if f == nil {
 		return 0
@@ -139,7 +144,8 @@ func (f *Flight) Answered() {
 // Unanswered ends a flight whose answer has not come in time.
 func (f *Flight) Unanswered() { f.end(func(b *Budget, now time.Time) { b.noteLate(f, now) }) }
 
-// End ends a flight without a conclusion about the link. It does nothing if the flight has ended before.
+// End ends a flight without a conclusion about the link. It does nothing if the flight has ended
+// before.
 func (f *Flight) End() { f.end(func(*Budget, time.Time) {}) }
 
 func (f *Flight) end(conclude func(*Budget, time.Time)) {

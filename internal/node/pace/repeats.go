@@ -8,11 +8,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Repeats is a retry budget: it limits how many further copies of messages go to each member. First copies are not
-// limited, so their answers always show when a path has recovered.
+// Repeats is a retry budget: it limits how many further copies of messages go to each member. First
+// copies are not limited, so their answers always show when a path has recovered.
 //
-// Each repeat is a debt, which answers pay off. At the limit, the repeats to a member therefore double with each round
-// trip while its answers are prompt, halve while they are late, and trickle while there are none.
+// Each repeat is a debt, which answers pay off. At the limit, the repeats to a member therefore
+// double with each round trip while its answers are prompt, halve while they are late, and trickle
+// while there are none.
 type Repeats struct {
 	trips *RoundTrips
 
@@ -53,7 +54,8 @@ func (r *Repeats) Allow(to swim.ID) bool {
 	return true
 }
 
-// Answered credits a member's answer to its retry budget. took is the time since the message's latest datagram was sent.
+// Answered credits a member's answer to its retry budget. took is the time since the message's
+// latest datagram was sent.
 func (r *Repeats) Answered(from swim.ID, took time.Duration, byStream bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,7 +74,8 @@ func (r *Repeats) Answered(from swim.ID, took time.Duration, byStream bool) {
 	r.accounts[from.Addr()] = a
 }
 
-// AnswersDatagrams reports whether a member that has needed repeats has answered a datagram within the last second.
+// AnswersDatagrams reports whether a member that has needed repeats has answered a datagram within
+// the last second.
 func (r *Repeats) AnswersDatagrams(member swim.ID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

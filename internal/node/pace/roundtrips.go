@@ -23,8 +23,9 @@ type RoundTrips struct {
 	slowMember swim.Addr // slowMember is the member of the latest sample if that sample was slow, and otherwise zero.
 	lastSlow   time.Time
 
-	// Of a nearby member that was not asked lately, only the shortest round trip is kept, under a hash of its address.
-	// At worst, a collision causes early repeats to a distant member until that has answered.
+	// Of a nearby member that was not asked lately, only the shortest round trip is kept, under a
+	// hash of its address. At worst, a collision causes early repeats to a distant member until
+	// that has answered.
 	resting   map[uint32]micros
 	seed      maphash.Seed
 	compacted time.Duration // compacted is the time of the latest compaction, counted from started.
@@ -33,14 +34,15 @@ type RoundTrips struct {
 // An estimate summarises the samples of one member. The zero value has none.
 type estimate struct {
 	mean, deviation micros
-	// backoff is the minimum timeout for the next answer. It is set when an answer arrives only after a retransmission.
+	// backoff is the minimum timeout for the next answer. It is set when an answer arrives only
+	// after a retransmission.
 	backoff micros
 	minimum
 	asked time.Duration // asked is when the latest sample's question was sent, counted from RoundTrips.started.
 }
 
-// A minimum has the shortest sample in each of the last two epochs that had samples. Older samples are forgotten, so that a path
-// that has become longer does not look congested forever.
+// A minimum has the shortest sample in each of the last two epochs that had samples. Older samples
+// are forgotten, so that a path that has become longer does not look congested forever.
 type minimum struct {
 	least, leastBefore micros
 	epoch              uint32
@@ -76,11 +78,13 @@ const (
 	maxBackoff = 4
 	// fewEstimates is the number of estimates up to which none is compacted.
 	fewEstimates = 14
-	// restTime is how long an estimate must be unused before it is compacted, and the time between two compactions.
+	// restTime is how long an estimate must be unused before it is compacted, and the time between
+	// two compactions.
 	restTime = 2 * time.Second
 )
 
-// NewRoundTrips returns estimates without samples. roundTrip is how long the protocol waits before it probes indirectly.
+// NewRoundTrips returns estimates without samples. roundTrip is how long the protocol waits before
+// it probes indirectly.
 func NewRoundTrips(roundTrip time.Duration) *RoundTrips {
 	return &RoundTrips{
 		shortest: max(roundTrip/8, time.Millisecond), longest: 8 * max(roundTrip, time.Millisecond),
@@ -90,8 +94,9 @@ func NewRoundTrips(roundTrip time.Duration) *RoundTrips {
 	}
 }
 
-// Note records that a member has answered a question, which was sent a number of times. took counts from the first
-// copy. If there were several, it is unknown which one was answered, so the time is only an upper bound.
+// Note records that a member has answered a question, which was sent a number of times. took counts
+// from the first copy. If there were several, it is unknown which one was answered, so the time is
+// only an upper bound.
 func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	if copies > 1 {
 		r.NoteBound(member, took, copies)
@@ -122,7 +127,8 @@ func (r *RoundTrips) of(at swim.Addr) estimate {
 
 func (r *RoundTrips) hash(at swim.Addr) uint32 { return uint32(maphash.Comparable(r.seed, at)) }
 
-// compact keeps only the minimum round trip of estimates older than before, unless RetryAfter needs their other fields.
+// compact keeps only the minimum round trip of estimates older than before, unless RetryAfter needs
+// their other fields.
 func (r *RoundTrips) compact(before time.Duration) {
 	count := len(r.members)
 	for at, e := range r.members {
@@ -136,7 +142,8 @@ func (r *RoundTrips) compact(before time.Duration) {
 	}
 }
 
-// noteSpeed notes when two members in a row have answered slowly. One alone may just be a slow member.
+// noteSpeed notes when two members in a row have answered slowly. One alone may just be a slow
+// member.
 func (r *RoundTrips) noteSpeed(from swim.Addr, took time.Duration) {
 	if took < r.slow {
 		r.slowMember = swim.Addr{}
@@ -154,8 +161,9 @@ func (r *RoundTrips) slowAt() time.Time {
 	return r.lastSlow
 }
 
-// NoteBound records an upper bound of the round trip, such as the duration of a request including its handler. The bound is not a
-// sample, but until the next sample, an answer that is equally late does not cause a repeat.
+// NoteBound records an upper bound of the round trip, such as the duration of a request including
+// its handler. The bound is not a sample, but until the next sample, an answer that is equally late
+// does not cause a repeat.
 func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -175,7 +183,8 @@ func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 
 func (e *estimate) add(sample micros, asked time.Duration) {
 	epoch := epochOf(sample, asked)
-	// A deviation of this size comes from a pause of one side, and would take dozens of samples to fade.
+	// A deviation of this size comes from a pause of one side, and would take dozens of samples to
+	// fade.
 	if isAfterPause := e.deviation > microsOf(time.Second/2) && sample < e.mean/4; e.mean == 0 || isAfterPause {
 		*e = estimate{mean: sample, deviation: sample / 2, minimum: minimum{sample, sample, epoch}, asked: asked}
 		return
@@ -205,16 +214,18 @@ func (r *RoundTrips) retryAfter(e estimate) time.Duration {
 	return min(max(usual, backoff, r.shortest), r.longest)
 }
 
-// handshakeTrips is how many round trips pass until a new stream has carried a question and its answer: one opens the
-// connection, one exchanges the greetings, and one the messages.
+// handshakeTrips is how many round trips pass until a new stream has carried a question and its
+// answer: one opens the connection, one exchanges the greetings, and one the messages.
 const handshakeTrips = 3
 
-// StreamTime returns how long a small question to a member may take over a new stream, if nothing is lost.
+// StreamTime returns how long a small question to a member may take over a new stream, if nothing
+// is lost.
 func (r *RoundTrips) StreamTime(member swim.ID) time.Duration {
 	return handshakeTrips * r.RetryAfter(member)
 }
 
-// base returns the round trip to a member without queueing delay. Without a sample it errs on the long side.
+// base returns the round trip to a member without queueing delay. Without a sample it errs on the
+// long side.
 func (r *RoundTrips) base(member swim.ID) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -128,7 +128,8 @@ func TestIdleEstimatesOfNearbyMembersShrinkAndGiveTheSameAnswers(t *testing.T) {
 	})
 }
 
-// In a large cluster, minutes can pass until a member has a new sample, and every answer would count as late meanwhile.
+// In a large cluster, minutes can pass until a member has a new sample, and every answer would
+// count as late meanwhile.
 func TestLongerRouteOfOursAlsoCountsForMembersWithoutANewSample(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRoundTrips(roundTrip)

@@ -2,7 +2,8 @@ package pace
 
 import "github.com/selkie-go/selkie/swim"
 
-// A Class is the priority of a flight. A flight waits only for those of its own class and of the classes before it.
+// A Class is the priority of a flight. A flight waits only for those of its own class and of the
+// classes before it.
 type Class uint8
 
 // The classes, the most urgent first.
@@ -11,9 +12,11 @@ const (
 	Exchange Class = iota
 	// Bulk is for map writes and broadcasts, which go to all members.
 	Bulk
-	// bulkToSlow takes the place of Bulk for a member whose latest flight was late, so that it does not hold up the others.
+	// bulkToSlow takes the place of Bulk for a member whose latest flight was late, so that it does
+	// not hold up the others.
 	bulkToSlow
-	// BulkRepeat is for repeated map writes and broadcasts, so that dead members do not hold up the others.
+	// BulkRepeat is for repeated map writes and broadcasts, so that dead members do not hold up the
+	// others.
 	BulkRepeat
 	numClasses
 )
@@ -24,7 +27,8 @@ type Transmission struct {
 	Class    Class
 	Bytes    int
 	IsStream bool
-	// IsRepeat says that an earlier copy was not answered, so a late answer says nothing new about the link.
+	// IsRepeat says that an earlier copy was not answered, so a late answer says nothing new about
+	// the link.
 	IsRepeat bool
 	// IsUrgent puts the transmission ahead of the others that wait in its class.
 	IsUrgent bool
@@ -37,7 +41,8 @@ func (l load) plus(o load) load  { return load{l.bytes + o.bytes, l.streams + o.
 func (l load) minus(o load) load { return load{l.bytes - o.bytes, l.streams - o.streams} }
 
 const (
-	// A datagram and a stream cost these bytes beside their payload, for headers and for the handshake.
+	// A datagram and a stream cost these bytes beside their payload, for headers and for the
+	// handshake.
 	datagramCost, streamCost = 128, 1 << 10
 	// maxStreams is half of the connections that a member accepts.
 	maxStreams = 128

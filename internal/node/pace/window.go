@@ -2,14 +2,15 @@ package pace
 
 import "time"
 
-// A window is how many bytes may be in flight to all members. It follows the delay of answers, not their loss: a queue in front
-// of a narrow link delays the node's probes long before it overflows.
+// A window is how many bytes may be in flight to all members. It follows the delay of answers, not
+// their loss: a queue in front of a narrow link delays the node's probes long before it overflows.
 type window struct {
 	size int
-	// Until cautiousUntil the window grows slowly, because a recent cut has shown that it is near the link's capacity.
+	// Until cautiousUntil the window grows slowly, because a recent cut has shown that it is near
+	// the link's capacity.
 	cautiousUntil time.Time
-	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
-	// was prompt and so found no queue.
+	// Flights up to settled say nothing new if they are late. They left before the latest cut, or
+	// before a flight that was prompt and so found no queue.
 	settled uint64
 	// answered is the latest flight that has an answer, which came at answeredAt.
 	answered   uint64
@@ -17,17 +18,20 @@ type window struct {
 }
 
 const (
-	// narrowRate is the rate of a link of 256 kbit/s in bytes a second. Windows begin with what such a link can take.
+	// narrowRate is the rate of a link of 256 kbit/s in bytes a second. Windows begin with what
+	// such a link can take.
 	narrowRate = 32 << 10
 	// initialWindow is shared by all members. It holds a small write to forty members.
 	initialWindow = narrowRate / 8 * 3
 	minWindow     = narrowRate / 8
 	maxWindow     = 16 << 20
-	// streamWindow is the minimum window for streams until congestion is seen. Unlike datagram bursts, streams start slowly.
+	// streamWindow is the minimum window for streams until congestion is seen. Unlike datagram
+	// bursts, streams start slowly.
 	streamWindow = 64 << 10
 	// maxGrowth is the maximum window growth, in bytes per acknowledged byte.
 	maxGrowth = 16
-	// memory is how long a window reduction, or a large but unused window, remains valid as an estimate of the link.
+	// memory is how long a window reduction, or a large but unused window, remains valid as an
+	// estimate of the link.
 	memory = 10 * time.Second
 )
 
@@ -41,8 +45,9 @@ func (w *window) isCautious(now time.Time) bool { return now.Before(w.cautiousUn
 // A growth is the increase of the window, in bytes per acknowledged byte.
 type growth struct{ usual, cautious float64 }
 
-// growthAfter returns the growth for an answer that took some delay beyond the base round trip. If there is hardly any,
-// the link has plenty of room. Otherwise a queue has formed, which may grow to the target in the next round trip.
+// growthAfter returns the growth for an answer that took some delay beyond the base round trip. If
+// there is hardly any, the link has plenty of room. Otherwise a queue has formed, which may grow to
+// the target in the next round trip.
 //
 // The delay of a stream says less, because it includes the slow start of TCP.
 func growthAfter(base, delay, target time.Duration, isStream bool) growth {
@@ -66,7 +71,8 @@ func (w *window) grow(bytes int, g growth, now time.Time) {
 	w.size = min(w.size+int(factor*float64(bytes)), maxWindow)
 }
 
-// cut halves the window, or the part of it that was in use when the link fell behind. last is the latest flight's number.
+// cut halves the window, or the part of it that was in use when the link fell behind. last is the
+// latest flight's number.
 func (w *window) cut(used, least int, last uint64, now time.Time) {
 	w.size = max(min(w.size, max(used, initialWindow))/2, least)
 	w.cautiousUntil = now.Add(memory)
@@ -80,8 +86,8 @@ func (w *window) noteAnswer(flight uint64, now time.Time) {
 	}
 }
 
-// waitingSince returns from when to count the wait for the answer to a flight. While the answers to earlier flights
-// keep coming and none to a later one has, it is in a queue and not lost.
+// waitingSince returns from when to count the wait for the answer to a flight. While the answers to
+// earlier flights keep coming and none to a later one has, it is in a queue and not lost.
 func (w *window) waitingSince(flight uint64, departed time.Time) time.Time {
 	if flight > w.answered && w.answeredAt.After(departed) {
 		return w.answeredAt

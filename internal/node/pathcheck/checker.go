@@ -19,8 +19,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Checker finds out whether this node and the others can reach each other, see package reach. It checks after
-// joining and after symptoms, so a healthy cluster sends nothing for it. The loop calls it.
+// Checker finds out whether this node and the others can reach each other, see package reach. It
+// checks after joining and after symptoms, so a healthy cluster sends nothing for it. The loop
+// calls it.
 type Checker struct {
 	cfg      Config
 	env      *loop.Env
@@ -54,7 +55,8 @@ type Config struct {
 	OnlyTCP  bool           // Datagrams travel over TCP connections.
 	// WasOurs reports whether this process has used the given generation. It is called on the loop.
 	WasOurs func(generation uint64) bool
-	// HoldsStreams reports whether both an outgoing and an incoming idle stream are open. It is called on the loop.
+	// HoldsStreams reports whether both an outgoing and an incoming idle stream are open. It is
+	// called on the loop.
 	HoldsStreams func() bool
 }
 
@@ -86,7 +88,8 @@ func NewChecker(cfg Config) *Checker {
 // NoteReached notes that a datagram or a stream of another member has arrived at our address.
 func (p *Checker) NoteReached() { p.isReached = true }
 
-// NoteDatagram records a datagram from another member. packet is zero if the datagram carried a [link.Message].
+// NoteDatagram records a datagram from another member. packet is zero if the datagram carried a
+// [link.Message].
 func (p *Checker) NoteDatagram(packet link.Packet) {
 	p.NoteReached()
 	p.evidence.note(packet)
@@ -98,7 +101,8 @@ func (p *Checker) NoteDeclaredDown() { p.monitor.DeclaredDown(p.env.Clock()) }
 // HandleDatagram begins to test the paths to a member that has asked for that in a datagram.
 func (p *Checker) HandleDatagram(m link.Message) error { return p.trials.handleDatagram(m) }
 
-// HandleStream tests the paths to a member that has asked for that over a stream, and returns the answer.
+// HandleStream tests the paths to a member that has asked for that over a stream, and returns the
+// answer.
 func (p *Checker) HandleStream(m link.Message, source netip.Addr) (link.Message, error) {
 	return p.trials.handleStream(m, source)
 }
@@ -115,8 +119,9 @@ func (p *Checker) SuspectWith(id swim.ID) {
 	p.monitor.Suspect(p.env.Clock(), id)
 }
 
-// StreamFailed asks for a connectivity check that tests the given member first. If the stream seems blocked, the check does not
-// wait until the node is calm, because a node whose data fills its link may never be.
+// StreamFailed asks for a connectivity check that tests the given member first. If the stream seems
+// blocked, the check does not wait until the node is calm, because a node whose data fills its link
+// may never be.
 func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
 	p.SuspectWith(to)
 	if isBlocked {
@@ -125,7 +130,8 @@ func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
 	}
 }
 
-// FollowProbe asks for a check if two acks in a row are late. A single late ack may only mean that its sender is down.
+// FollowProbe asks for a check if two acks in a row are late. A single late ack may only mean that
+// its sender is down.
 func (p *Checker) FollowProbe(timer swim.TimerKind, isUnanswered bool) {
 	if timer == swim.TimerProbe {
 		p.wasLate = p.isLate
@@ -160,8 +166,8 @@ func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
 	}
 }
 
-// OwnAddressIsSeed checks which node answers at our advertised address, unless the address is certainly ours. A configuration
-// copied from the seed may make us advertise the seed's address.
+// OwnAddressIsSeed checks which node answers at our advertised address, unless the address is
+// certainly ours. A configuration copied from the seed may make us advertise the seed's address.
 func (p *Checker) OwnAddressIsSeed() {
 	self := p.self.ID
 	at := self.Addr().AddrPort()
@@ -257,7 +263,8 @@ type round struct {
 	expected block
 }
 
-// runRound tries the witnesses, and passes the results to the loop. Any goroutine but the loop may call it.
+// runRound tries the witnesses, and passes the results to the loop. Any goroutine but the loop may
+// call it.
 func (p *Checker) runRound(r round, witnesses []reach.Witness) {
 	results, blocks := make([]reach.Trial, len(witnesses)), make([]block, len(witnesses))
 	var all sync.WaitGroup
@@ -279,7 +286,8 @@ func (p *Checker) runRound(r round, witnesses []reach.Witness) {
 	})
 }
 
-// reliesOnEvidence cancels or delays the round that is due if ordinary traffic can replace it, and reports whether it has.
+// reliesOnEvidence cancels or delays the round that is due if ordinary traffic can replace it, and
+// reports whether it has.
 func (p *Checker) reliesOnEvidence() bool {
 	switch {
 	case p.hasSymptom || p.cfg.OnlyTCP || p.monitor.IsOpen():
@@ -294,8 +302,9 @@ func (p *Checker) reliesOnEvidence() bool {
 	return true
 }
 
-// mayBeOurDelay reports whether the node's own load could explain a failure of some trials. A full link still lets
-// single packets through, so it explains only a connection that opens and then stalls. No load explains a block.
+// mayBeOurDelay reports whether the node's own load could explain a failure of some trials. A full
+// link still lets single packets through, so it explains only a connection that opens and then
+// stalls. No load explains a block.
 func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 	has := func(o reach.Outcome) bool {
 		return slices.ContainsFunc(results, func(t reach.Trial) bool { return slices.Contains(t.Outcomes[:], o) })
@@ -305,8 +314,9 @@ func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 	return (isBusy && has(reach.Silent)) || ((isBusy || isFull) && has(reach.Unanswered))
 }
 
-// candidates returns a few random active members, followed by fallbacks in case none is active. Each has answered us or is a
-// configured seed, because addresses learned from other members may be forged.
+// candidates returns a few random active members, followed by fallbacks in case none is active.
+// Each has answered us or is a configured seed, because addresses learned from other members may be
+// forged.
 func (p *Checker) candidates() []reach.Witness {
 	var sample []reach.Witness
 	count := 0
@@ -332,8 +342,8 @@ func (p *Checker) candidates() []reach.Witness {
 	return append(sample, others...)
 }
 
-// awaitsSecondWitness reports whether one member has answered us, and another is still to be introduced. A failure seen with only
-// one member may be that member's fault.
+// awaitsSecondWitness reports whether one member has answered us, and another is still to be
+// introduced. A failure seen with only one member may be that member's fault.
 func (p *Checker) awaitsSecondWitness() bool {
 	reached, awaited := 0, false
 	for m := range p.core.Known() {
@@ -370,7 +380,8 @@ func (p *Checker) finish(results []reach.Trial) {
 	p.cfg.Problems.Set(now, problem.Streams, r.Streams)
 }
 
-// blameFiles replaces the description of a connection problem if the process has run out of file descriptors.
+// blameFiles replaces the description of a connection problem if the process has run out of file
+// descriptors.
 func blameFiles(description string) string {
 	if description != "" && openfiles.AreExhausted() {
 		return "connections fail, because " + openfiles.Advice

@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// evidence collects the ordinary traffic that proves the same paths as a check does. In a large cluster it arrives
-// within moments of a join, which spares a mass join most of its connections.
+// evidence collects the ordinary traffic that proves the same paths as a check does. In a large
+// cluster it arrives within moments of a join, which spares a mass join most of its connections.
 type evidence struct {
 	core         contactRecords
 	holdsStreams func() bool
@@ -29,10 +29,11 @@ type contactRecords interface {
 const (
 	// minMembers is the smallest cluster in which ordinary traffic can replace a check.
 	minMembers = 64
-	// minStrangers is how many introductions are needed. A firewall that tracks connections lets in the occasional one
-	// that crosses a packet of ours.
+	// minStrangers is how many introductions are needed. A firewall that tracks connections lets in
+	// the occasional one that crosses a packet of ours.
 	minStrangers = 4
-	// evidenceTime is how long a check waits for missing evidence. Held streams only begin to open when the node is calm.
+	// evidenceTime is how long a check waits for missing evidence. Held streams only begin to open
+	// when the node is calm.
 	evidenceTime = 2 * time.Second
 )
 
@@ -51,7 +52,8 @@ func (e *evidence) note(packet link.Packet) {
 
 func (e *evidence) hasDatagrams() bool { return e.hasAnswer && len(e.strangers) == minStrangers }
 
-// isComplete reports whether datagrams and streams are known to work in both directions, in a large cluster.
+// isComplete reports whether datagrams and streams are known to work in both directions, in a large
+// cluster.
 func (e *evidence) isComplete() bool {
 	return e.core.NumActive() >= minMembers && e.hasDatagrams() && e.holdsStreams()
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// tester tries the paths between this node and another one, for either of them. Its methods wait, and may be
-// called concurrently, unless they say that the loop calls them.
+// tester tries the paths between this node and another one, for either of them. Its methods wait,
+// and may be called concurrently, unless they say that the loop calls them.
 type tester struct {
 	env         *loop.Env
 	core        loop.Records
@@ -39,8 +39,8 @@ type tester struct {
 const (
 	// trialTime is the shortest timeout. It lets TCP repeat a lost segment.
 	trialTime = 2 * time.Second
-	// handshakeTrialTime replaces trialTime on a TCP-only transport. A stream is tried only once there, because more handshakes
-	// would overload the members in a mass join.
+	// handshakeTrialTime replaces trialTime on a TCP-only transport. A stream is tried only once
+	// there, because more handshakes would overload the members in a mass join.
 	handshakeTrialTime = 5 * time.Second
 	// A path is tried several times within the timeout, so that loss does not look like a firewall.
 	datagramTries, streamTries = 8, 5
@@ -50,8 +50,8 @@ func (t *tester) timeoutFor(member swim.ID) time.Duration {
 	return max(t.timeout, t.requests.RoundTrips().StreamTime(member)*3/2)
 }
 
-// connectTime returns how long a connection may take to open. It needs one of the three round trips of a stream, unless it
-// includes the handshake of the transport.
+// connectTime returns how long a connection may take to open. It needs one of the three round trips
+// of a stream, unless it includes the handshake of the transport.
 func (t *tester) connectTime(member swim.ID) time.Duration {
 	if !t.requests.HasSecondWay() {
 		return t.timeoutFor(member)
@@ -59,8 +59,9 @@ func (t *tester) connectTime(member swim.ID) time.Duration {
 	return max(t.timeout, 2*t.requests.RoundTrips().RetryAfter(member))
 }
 
-// A block is a sign of a firewall for TCP. In a trial, it is a connection that does not open although a datagram is
-// answered promptly. Both take one round trip, so neither a full link nor a busy machine explains that.
+// A block is a sign of a firewall for TCP. In a trial, it is a connection that does not open
+// although a datagram is answered promptly. Both take one round trip, so neither a full link nor a
+// busy machine explains that.
 type block uint8
 
 const (
@@ -81,7 +82,8 @@ func blockOf(t reach.Trial) block {
 	return noBlock
 }
 
-// run tries all paths with a witness. If our stream is not expected to open, the witness is asked without waiting for it.
+// run tries all paths with a witness. If our stream is not expected to open, the witness is asked
+// without waiting for it.
 func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach.Trial, found block) {
 	trial.Witness = w
 	isPrompt := false
@@ -122,8 +124,9 @@ func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach
 	return trial, found
 }
 
-// awaitDial gives a stream the time to open, so that it carries the question. A witness ignores a question in a datagram
-// unless it has reached us, which few members of a large cluster have just after we joined.
+// awaitDial gives a stream the time to open, so that it carries the question. A witness ignores a
+// question in a datagram unless it has reached us, which few members of a large cluster have just
+// after we joined.
 func (t *tester) awaitDial(witness swim.ID, dialled <-chan struct{}) {
 	select {
 	case <-dialled:
@@ -131,7 +134,8 @@ func (t *tester) awaitDial(witness swim.ID, dialled <-chan struct{}) {
 	}
 }
 
-// survey tests a stream and a maximum-size datagram to a member. A failed stream schedules a connectivity check.
+// survey tests a stream and a maximum-size datagram to a member. A failed stream schedules a
+// connectivity check.
 func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 	r := t.requests
 	var self swim.ID
@@ -256,7 +260,8 @@ func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at neti
 	return contact{outcome: reach.Silent}
 }
 
-// askBack asks a member that has answered to test the paths back to us, unless it already has. It asks over the path of c.
+// askBack asks a member that has answered to test the paths back to us, unless it already has. It
+// asks over the path of c.
 func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	if c.outcome != reach.Works || trial.IsOld || trial.Outcomes[reach.DatagramsIn] != reach.Untried {
 		return

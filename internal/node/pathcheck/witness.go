@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file implements the witness, which tests the paths to another member at that member's request.
+// This file implements the witness, which tests the paths to another member at that member's
+// request.
 
 const (
 	// maxServing is how many members are tried at the same time.
@@ -63,7 +64,8 @@ func (t *tester) handleStream(m link.Message, source netip.Addr) (link.Message, 
 	return done, err
 }
 
-// admit runs on the loop. It returns a function that tests the sender and gives the answer, which the caller must call.
+// admit runs on the loop. It returns a function that tests the sender and gives the answer, which
+// the caller must call.
 func (t *tester) admit(m link.Message) (try func(source netip.Addr) ([]byte, reach.Outcome), err error) {
 	from := m.From
 	self := t.core.Self()
@@ -93,8 +95,8 @@ func (t *tester) admit(m link.Message) (try func(source netip.Addr) ([]byte, rea
 	}, nil
 }
 
-// sendToken sends datagrams to a member. They come from other ports if possible, because a firewall that tracks connections would
-// admit datagrams from our usual port as replies. The loop calls it.
+// sendToken sends datagrams to a member. They come from other ports if possible, because a firewall
+// that tracks connections would admit datagrams from our usual port as replies. The loop calls it.
 func (t *tester) sendToken(to swim.ID, token uint64) {
 	r, body := t.requests, binary.BigEndian.AppendUint64(nil, token)
 	for range copies {

@@ -70,7 +70,8 @@ func NewClient(cfg Config) *Client {
 	}
 }
 
-// Upkeep forgets the estimates and limits that are no longer needed. The loop calls it now and then.
+// Upkeep forgets the estimates and limits that are no longer needed. The loop calls it now and
+// then.
 func (r *Client) Upkeep(time.Time) {
 	r.trips.Prune(r.loop.Core().NumActive(), r.loop.IsActiveAt)
 	r.budget.Prune()
@@ -95,8 +96,8 @@ func (r *Client) OnlyTCP() bool { return r.onlyTCP }
 // Budget returns the node's limit on replication.
 func (r *Client) Budget() *pace.Budget { return r.budget }
 
-// Expect returns the number of a new request to a member. Its replies go to the channel until Forget is called, and are
-// dropped while the channel is full.
+// Expect returns the number of a new request to a member. Its replies go to the channel until
+// Forget is called, and are dropped while the channel is full.
 func (r *Client) Expect(from swim.ID, replies chan<- Reply) uint64 {
 	return r.pending.add(from, replies)
 }
@@ -107,8 +108,8 @@ func (r *Client) Forget(number uint64) { r.pending.remove(number) }
 // HandleReply passes a message to the request that it answers, if that is still open.
 func (r *Client) HandleReply(m link.Message) { r.pending.answered(m) }
 
-// AppendIntroduction appends a gossip packet without updates. Its header has our record, and no member answers it. The loop calls
-// it.
+// AppendIntroduction appends a gossip packet without updates. Its header has our record, and no
+// member answers it. The loop calls it.
 func (r *Client) AppendIntroduction(b []byte, to swim.ID) ([]byte, error) {
 	self := r.core.Self()
 	return r.wire.Codec().Append(b, MaxRequestHead, &swim.Packet[swim.ID]{Header: swim.Header[swim.ID]{
@@ -129,8 +130,8 @@ type waitingRequest struct {
 	answers chan<- Reply
 }
 
-// A Reply is a message that answers a request, without the number. One that came in a datagram has a
-// time.
+// A Reply is a message that answers a request, without the number. One that came in a datagram has
+// a time.
 type Reply struct {
 	From     swim.ID
 	Body     []byte
@@ -185,7 +186,8 @@ func (r *Client) Send(kind link.Kind, to swim.ID, body []byte) {
 	r.datagrams.Send(to, link.ChannelMessages, r.buffer)
 }
 
-// IntroductionDatagram returns a datagram with our introduction, for another socket. The loop calls it.
+// IntroductionDatagram returns a datagram with our introduction, for another socket. The loop calls
+// it.
 func (r *Client) IntroductionDatagram(to swim.ID) ([]byte, error) {
 	packet, err := r.AppendIntroduction(nil, to)
 	if err != nil {
@@ -197,7 +199,8 @@ func (r *Client) IntroductionDatagram(to swim.ID) ([]byte, error) {
 // MaxBody returns the maximum size in bytes of a message body that fits into a datagram.
 func (r *Client) MaxBody() int { return r.core.Config().MaxPacket - link.MaxHeader }
 
-// MaxRequestHead is the maximum size in bytes of a request's header: its number and the sender's introduction.
+// MaxRequestHead is the maximum size in bytes of a request's header: its number and the sender's
+// introduction.
 const MaxRequestHead = 8 + 1 + 128
 
 // AppendRequest appends the body of a request. The loop calls it.
@@ -209,9 +212,10 @@ func (r *Client) AppendRequest(b []byte, to swim.ID, number uint64, rest []byte)
 	return append(b, rest...)
 }
 
-// Open parses a request. It passes the introduction to the core if IsBetweenMembers is false, or if isNew says that
-// the sender is still hidden from the application. The error is ErrNotMember if the sender is not an active member after
-// that, or if the request is for another identity. The loop calls it.
+// Open parses a request. It passes the introduction to the core if IsBetweenMembers is false, or if
+// isNew says that the sender is still hidden from the application. The error is ErrNotMember if the
+// sender is not an active member after that, or if the request is for another identity. The loop
+// calls it.
 func (r *Client) Open(m link.Message, isNew bool) (number uint64, rest []byte, err error) {
 	number, introduction, rest, ok := ReadRequest(m.Body)
 	if !ok {
@@ -258,7 +262,8 @@ func (r *Client) AnswerWho(m link.Message) error {
 	return nil
 }
 
-// A Schedule yields how long to wait for a reply after each datagram of a request. The request fails when the schedule ends.
+// A Schedule yields how long to wait for a reply after each datagram of a request. The request
+// fails when the schedule ends.
 type Schedule = iter.Seq[time.Duration]
 
 // Evenly returns a schedule that divides total equally among the given number of tries.
@@ -266,16 +271,17 @@ func Evenly(tries int, total time.Duration) Schedule {
 	return slices.Values(slices.Repeat([]time.Duration{total / time.Duration(tries)}, tries))
 }
 
-// Repeat sends a request until it is answered. For each entry of the schedule it runs send on the loop, with the number
-// of the request, and then waits. The error is that of send or of the context, or wraps [ErrNoReply] at the end of the
-// schedule. A pong updates the estimate of the round trip.
+// Repeat sends a request until it is answered. For each entry of the schedule it runs send on the
+// loop, with the number of the request, and then waits. The error is that of send or of the
+// context, or wraps [ErrNoReply] at the end of the schedule. A pong updates the estimate of the
+// round trip.
 func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send func(number uint64) error) (Reply, error) {
 	replies := make(chan Reply, 1)
 	number := r.Expect(to, replies)
 	defer r.Forget(number)
 	var began time.Time
-	// If the first copy had more time than the estimate allows, it was probably lost, as in an outage. The answer to a
-	// later one is then no reason to wait longer.
+	// If the first copy had more time than the estimate allows, it was probably lost, as in an
+	// outage. The answer to a later one is then no reason to wait longer.
 	copies, isPatient := 0, false
 	for wait := range schedule {
 		if copies == 0 {
@@ -302,7 +308,8 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 	return Reply{}, fmt.Errorf("%w from %v", ErrNoReply, to.Addr())
 }
 
-// HasSecondWay reports whether streams are a useful fallback for datagrams. On a TCP-only transport they only add a handshake.
+// HasSecondWay reports whether streams are a useful fallback for datagrams. On a TCP-only transport
+// they only add a handshake.
 func (r *Client) HasSecondWay() bool { return r.streams != nil && !r.onlyTCP }
 
 // MayAsk returns an error if a member cannot answer requests. The loop calls it.
@@ -330,7 +337,8 @@ func (r *Client) ping(ctx context.Context, to swim.ID) (Reply, error) {
 	})
 }
 
-// Ping measures the round trip of a datagram to a member. It tries once a second until the context ends.
+// Ping measures the round trip of a datagram to a member. It tries once a second until the context
+// ends.
 func (r *Client) Ping(ctx context.Context, to swim.ID) (time.Duration, error) {
 	for {
 		began := time.Now()

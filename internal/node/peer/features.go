@@ -14,9 +14,10 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Features finds out what the releases of other members can do. Our feature bits are appended to a ping, or to a link.KindWho
-// over a stream, and the answer has the other side's. A member of release 0.2 ignores the extra bytes and answers without any. So
-// it is known to be old after one round trip, and does not count the message as dropped.
+// Features finds out what the releases of other members can do. Our feature bits are appended to a
+// ping, or to a link.KindWho over a stream, and the answer has the other side's. A member of
+// release 0.2 ignores the extra bytes and answers without any. So it is known to be old after one
+// round trip, and does not count the message as dropped.
 type Features struct {
 	table    *feature.Table
 	ours     atomic.Uint64
@@ -44,8 +45,8 @@ func (f *Features) Upkeep(time.Time) {
 	f.Prune(f.requests.loop.Core().NumActive(), f.requests.loop.IsActive)
 }
 
-// NoteDeclaredDown resends pending feature requests under our new identity, because members do not answer an identity that is
-// down. It does not block.
+// NoteDeclaredDown resends pending feature requests under our new identity, because members do not
+// answer an identity that is down. It does not block.
 func (f *Features) NoteDeclaredDown() { f.table.AskAgain() }
 
 // AppendOurs appends this node's encoded feature set to a request.
@@ -98,7 +99,8 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 	return feature.Read(answer.Body), nil
 }
 
-// askByStream requests the features over a stream, and delivers the answer to the pending request with the given number.
+// askByStream requests the features over a stream, and delivers the answer to the pending request
+// with the given number.
 func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte, number uint64) {
 	r := f.requests
 	flight, err := r.budget.Acquire(ctx, pace.Transmission{To: to, Class: pace.Exchange, IsStream: true, IsRepeat: true, IsUrgent: true})
@@ -114,7 +116,8 @@ func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte,
 	r.loop.LogDropped(err)
 }
 
-// AppendAnswer appends this node's feature set if the request included the sender's. The loop calls it.
+// AppendAnswer appends this node's feature set if the request included the sender's. The loop calls
+// it.
 func (f *Features) AppendAnswer(b []byte, from swim.ID, question []byte) []byte {
 	if len(question) == 0 {
 		return b

@@ -61,7 +61,8 @@ func (n *network) Send(p Ping) time.Duration {
 	if !n.cfg.Client.OnlyTCP() {
 		return n.cfg.Client.RoundTrips().RetryAfter(m.ID)
 	}
-	// A connection may need a handshake. One lost segment holds up all pings, and TCP repeats it at growing intervals.
+	// A connection may need a handshake. One lost segment holds up all pings, and TCP repeats it at
+	// growing intervals.
 	wait := n.cfg.Client.RoundTrips().StreamTime(m.ID)
 	if p.Try >= streamTry {
 		wait = max(wait, n.cfg.Loop.Core().Config().RoundTrip)
@@ -69,8 +70,8 @@ func (n *network) Send(p Ping) time.Duration {
 	return wait
 }
 
-// pingByStream sends an empty packet of the protocol over a new stream. Members of every release confirm that from their
-// loop, so a paused process does not.
+// pingByStream sends an empty packet of the protocol over a new stream. Members of every release
+// confirm that from their loop, so a paused process does not.
 func (n *network) pingByStream(to swim.ID, now swim.Instant) {
 	packet, err := n.cfg.Client.AppendIntroduction(nil, to)
 	if err != nil {

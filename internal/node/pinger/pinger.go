@@ -24,7 +24,8 @@ type Config struct {
 	Changed func()
 }
 
-// A Pinger feeds a [Table] with the node's signs of unreachable members and with the replies to its pings.
+// A Pinger feeds a [Table] with the node's signs of unreachable members and with the replies to its
+// pings.
 type Pinger struct {
 	cfg   Config
 	table *Table
@@ -72,9 +73,9 @@ func (p *Pinger) NoteChange(note swim.Notification[swim.ID]) {
 	}
 }
 
-// NotePacket takes a packet that the core has accepted (rule P1). A request to relay a probe shows that its sender has not
-// reached the target. A relayed packet shows that the direct path from or to its origin has failed, although the relay
-// reaches both ends.
+// NotePacket takes a packet that the core has accepted (rule P1). A request to relay a probe shows
+// that its sender has not reached the target. A relayed packet shows that the direct path from or
+// to its origin has failed, although the relay reaches both ends.
 func (p *Pinger) NotePacket(packet link.Packet) {
 	wasRelayed := packet.Is(swim.MessageIndirectPing) || packet.Is(swim.MessageForwardedAck)
 	if !wasRelayed && !packet.Is(swim.MessagePingReq) {
@@ -92,7 +93,8 @@ func (p *Pinger) NotePacket(packet link.Packet) {
 	}
 }
 
-// NotePing handles the bytes after the header of an incoming ping, which may name a member the sender cannot reach (rule P1).
+// NotePing handles the bytes after the header of an incoming ping, which may name a member the
+// sender cannot reach (rule P1).
 func (p *Pinger) NotePing(rest []byte) {
 	_, size := binary.Uvarint(rest) // The features come first.
 	silent, _, ok := link.ReadID(rest[max(size, 0):])
@@ -101,7 +103,8 @@ func (p *Pinger) NotePing(rest []byte) {
 	}
 }
 
-// HandlePong handles the reply to any ping that the node sent. The table's pings use their send time as the request number.
+// HandlePong handles the reply to any ping that the node sent. The table's pings use their send
+// time as the request number.
 func (p *Pinger) HandlePong(m link.Message) {
 	if len(m.Body) < 8 {
 		return
@@ -111,7 +114,8 @@ func (p *Pinger) HandlePong(m link.Message) {
 	if !p.table.Answered(m.From.Addr(), sent, now, false) {
 		return
 	}
-	// A late answer may come from a process that was paused, so it changes only how long that member is waited for.
+	// A late answer may come from a process that was paused, so it changes only how long that
+	// member is waited for.
 	trips := p.cfg.Client.RoundTrips()
 	if took := now.Sub(sent); took <= trips.RetryAfter(m.From) {
 		trips.Note(m.From, took, 1)
@@ -128,14 +132,16 @@ func (p *Pinger) Due() swim.Instant {
 	return p.table.Due()
 }
 
-// Run sends the pings that are due. A node that has left sends none, and keeps its evidence (rule P9).
+// Run sends the pings that are due. A node that has left sends none, and keeps its evidence
+// (rule P9).
 func (p *Pinger) Run() {
 	if p.Due() != loop.Never {
 		p.table.Run(p.cfg.Loop.Clock())
 	}
 }
 
-// Evidence returns the findings about the current member list. The result is the same pointer until they change.
+// Evidence returns the findings about the current member list. The result is the same pointer until
+// they change.
 func (p *Pinger) Evidence() *catalog.Evidence { return p.table.Evidence() }
 
 // Check verifies the invariants of the pinger.

@@ -9,13 +9,15 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides whom a table pings beside the members that it has hints about, and whether the node is cut off.
+// This file decides whom a table pings beside the members that it has hints about, and whether the
+// node is cut off.
 
 const (
 	// fanout is how many further members are pinged for each silent one (rule P4).
 	fanout = 4
-	// memory is how long a member that is down still counts as silent, and how long the node still counts as cut off after most
-	// members are back (rule P8). Members are declared down, and return, one at a time.
+	// memory is how long a member that is down still counts as silent, and how long the node still
+	// counts as cut off after most members are back (rule P8). Members are declared down, and
+	// return, one at a time.
 	memory = time.Minute
 )
 
@@ -31,7 +33,8 @@ type cutOff struct {
 	until swim.Instant // The cut-off ends at this time, unless half of the members are still silent.
 }
 
-// review compares the table with the member list. It runs after each change, and at least once in a period.
+// review compares the table with the member list. It runs after each change, and at least once in a
+// period.
 func (t *Table) review(now swim.Instant) {
 	t.reviewDue = now.Add(t.period)
 	down := 0
@@ -87,7 +90,8 @@ func (t *Table) setSuspect(c *target, isSuspect bool) {
 	c.isSuspect = isSuspect
 }
 
-// judgeCutOff marks the node as cut off if at least half of the members are silent (rule P8). down counts the down targets.
+// judgeCutOff marks the node as cut off if at least half of the members are silent (rule P8). down
+// counts the down targets.
 func (t *Table) judgeCutOff(down int, now swim.Instant) {
 	wasCutOff := !t.cutOff.since.IsZero()
 	members := 1 + t.network.NumPeers() + down
@@ -104,8 +108,9 @@ func (t *Table) judgeCutOff(down int, now swim.Instant) {
 	}
 }
 
-// callWitnesses schedules a ping to one endpoint of each service that has had no answer since a member fell silent (rule P3).
-// It also records the answers, so that they still count when their witness is drained or leaves.
+// callWitnesses schedules a ping to one endpoint of each service that has had no answer since a
+// member fell silent (rule P3). It also records the answers, so that they still count when their
+// witness is drained or leaves.
 func (t *Table) callWitnesses(now swim.Instant) {
 	var services []string
 	latest := make(map[string]swim.Instant)
@@ -152,8 +157,9 @@ func (t *Table) mayBeAwaitedWitness(at swim.Addr) bool {
 	return false
 }
 
-// bestWitness returns the witness of a service that has answered last, because it probably answers again and needs no
-// new connection. If none has answered, it prefers one that is being pinged, and otherwise draws one.
+// bestWitness returns the witness of a service that has answered last, because it probably answers
+// again and needs no new connection. If none has answered, it prefers one that is being pinged, and
+// otherwise draws one.
 func (t *Table) bestWitness(service string) (best swim.Addr, answered swim.Instant, ok bool) {
 	var drawn swim.Addr
 	unasked := 0
@@ -212,7 +218,8 @@ func (t *Table) takeFromSample(now swim.Instant) (swim.Addr, bool) {
 	return swim.Addr{}, false
 }
 
-// countAnswers returns how many members have answered since the given time, and are not being pinged again.
+// countAnswers returns how many members have answered since the given time, and are not being
+// pinged again.
 func (t *Table) countAnswers(since swim.Instant) int {
 	count := 0
 	for _, c := range t.targets {

@@ -16,13 +16,14 @@ type Status uint8
 
 // The statuses.
 const (
-	// Absent means that the address is not worth pinging. The member has left, moved or been forgotten, or its process is proven
-	// gone.
+	// Absent means that the address is not worth pinging. The member has left, moved or been
+	// forgotten, or its process is proven gone.
 	Absent Status = iota
 	// Alive and Suspect are the states of an active member.
 	Alive
 	Suspect
-	// Down means that the member was declared down for its silence, of which this node may be the cause.
+	// Down means that the member was declared down for its silence, of which this node may be the
+	// cause.
 	Down
 )
 
@@ -31,7 +32,8 @@ type Directory interface {
 	Status(at swim.Addr) Status
 	// Services returns the names of the services that a member offers.
 	Services(at swim.Addr) iter.Seq[string]
-	// Witnesses returns the active members whose answers show that a service has a reachable endpoint.
+	// Witnesses returns the active members whose answers show that a service has a reachable
+	// endpoint.
 	Witnesses(service string) iter.Seq[swim.Addr]
 }
 
@@ -57,7 +59,8 @@ type Ping struct {
 	Time swim.Instant
 	// Try is 1 for the first ping since the latest answer.
 	Try int
-	// Silent is a member that the sender cannot reach, or zero. It is a hint for the receiver (rule P1).
+	// Silent is a member that the sender cannot reach, or zero. It is a hint for the receiver
+	// (rule P1).
 	Silent swim.Addr
 }
 
@@ -67,11 +70,13 @@ func (p Ping) UsesStream() bool { return p.Try%streamInterval == streamTry }
 const (
 	// A member is silent after this many pings in a row without an answer (rule P2).
 	silentMisses, firstSilentMisses = 5, 8
-	// The third unanswered ping in a row also goes over a stream, and so does every eighth from then on.
+	// The third unanswered ping in a row also goes over a stream, and so does every eighth from
+	// then on.
 	streamTry, streamInterval = 3, 8
 	// returnAnswers is how many answers in a row end the silence of a member (rule P6).
 	returnAnswers = 3
-	// rejoinPeriods is how many periods the remaining down members get to rejoin after the first one returns (rule P7).
+	// rejoinPeriods is how many periods the remaining down members get to rejoin after the first
+	// one returns (rule P7).
 	rejoinPeriods = 5
 	// silentRate is how many pings in a period go to silent members, at most (rule P6).
 	silentRate = 8
@@ -105,17 +110,19 @@ type target struct {
 	isSuspect bool
 	// wasDown says that the member is active again, but still silent.
 	wasDown bool
-	// misses counts the pings since the latest answer. answers counts a silent member's consecutive answers.
+	// misses counts the pings since the latest answer. answers counts a silent member's consecutive
+	// answers.
 	misses, answers int
 }
 
-// seemsReachable reports whether a target has been pinged, and has not missed two answers in a row (rule E4).
+// seemsReachable reports whether a target has been pinged, and has not missed two answers in a row
+// (rule E4).
 func (c *target) seemsReachable() bool {
 	return c.sent != 0 && c.phase != silent && c.misses < streamTry
 }
 
-// A Table has the members that were pinged since the trouble began. It has at most one target for each listed member, and
-// is empty in a healthy cluster.
+// A Table has the members that were pinged since the trouble began. It has at most one target for
+// each listed member, and is empty in a healthy cluster.
 type Table struct {
 	directory Directory
 	network   Network
@@ -139,7 +146,8 @@ type Table struct {
 	evidence *catalog.Evidence
 }
 
-// NewTable returns an empty table. It calls changed when the result of [Table.Evidence] may have changed.
+// NewTable returns an empty table. It calls changed when the result of [Table.Evidence] may have
+// changed.
 func NewTable(directory Directory, network Network, period time.Duration, changed func()) *Table {
 	return &Table{directory: directory, network: network, period: period, changed: changed, due: loop.Never, evidence: catalog.NoEvidence}
 }
@@ -168,7 +176,8 @@ func (t *Table) MembersChanged(now swim.Instant) {
 // Has reports whether a member was pinged since the trouble began.
 func (t *Table) Has(at swim.Addr) bool { return t.byAddr[at] != nil }
 
-// Knows reports whether a member is being pinged, is silent, or has answered within the last period.
+// Knows reports whether a member is being pinged, is silent, or has answered within the last
+// period.
 func (t *Table) Knows(at swim.Addr, now swim.Instant) bool {
 	c := t.byAddr[at]
 	return c != nil && (c.phase != idle || now < c.Answered.Add(t.period))
@@ -195,7 +204,8 @@ func (t *Table) add(at swim.Addr) *target {
 	return c
 }
 
-// want requires the target to answer a new ping, sent at or after now. The target must not be silent.
+// want requires the target to answer a new ping, sent at or after now. The target must not be
+// silent.
 func (t *Table) want(c *target, now swim.Instant) {
 	c.wanted = now
 	if c.phase == idle {
@@ -225,7 +235,8 @@ func (t *Table) Run(now swim.Instant) {
 	isIdle := true
 	for _, c := range t.targets {
 		isIdle = isIdle && c.phase == idle && !c.isSuspect
-		// A waiting target that is already due lacks a free slot. It gets one when an open target answers or times out.
+		// A waiting target that is already due lacks a free slot. It gets one when an open target
+		// answers or times out.
 		if c.phase != idle && c.down == 0 && c.due > now {
 			t.due = min(t.due, c.due)
 		}
@@ -243,8 +254,8 @@ func (t *Table) clear() {
 	}
 }
 
-// expire finds the members that have become silent (rule P2). While all others answer, lost packets are a likelier cause
-// than a failure, so the first one gets more tries.
+// expire finds the members that have become silent (rule P2). While all others answer, lost packets
+// are a likelier cause than a failure, so the first one gets more tries.
 func (t *Table) expire(now swim.Instant) {
 	for _, c := range t.targets {
 		allowed := silentMisses
@@ -268,7 +279,8 @@ func (t *Table) markSilent(c *target, now swim.Instant) {
 	t.invalidate()
 }
 
-// send repeats the unanswered pings, and begins to ping as many further members as there is room for (rule P5).
+// send repeats the unanswered pings, and begins to ping as many further members as there is room
+// for (rule P5).
 func (t *Table) send(now swim.Instant) {
 	room := maxOpen
 	if t.network.IsBusy() {
@@ -282,7 +294,8 @@ func (t *Table) send(now swim.Instant) {
 			t.ping(c, now)
 		}
 	}
-	// Members that have answered before come first. They are the witnesses, and soon make room again.
+	// Members that have answered before come first. They are the witnesses, and soon make room
+	// again.
 	for _, hasAnswered := range []bool{true, false} {
 		for _, c := range t.targets {
 			if room > 0 && c.phase == waiting && now >= c.due && (c.Answered != 0) == hasAnswered {
@@ -340,8 +353,9 @@ func (t *Table) drawSilent() (drawn swim.Addr) {
 	return drawn
 }
 
-// Answered records the answer to the ping with the given send time. It reports whether the table has sent such a ping. Other
-// packets of a member prove nothing, because they may travel in only one direction.
+// Answered records the answer to the ping with the given send time. It reports whether the table
+// has sent such a ping. Other packets of a member prove nothing, because they may travel in only
+// one direction.
 func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bool {
 	c := t.byAddr[at]
 	if c == nil || c.down != 0 || sent <= 0 || sent > c.sent {
@@ -373,8 +387,9 @@ func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bo
 	return true
 }
 
-// noteReturn handles a member that answers again (rule P7). Members that were lost together return together, so for a while the
-// first one's answers are not evidence that the others have failed. They are pinged again meanwhile.
+// noteReturn handles a member that answers again (rule P7). Members that were lost together return
+// together, so for a while the first one's answers are not evidence that the others have failed.
+// They are pinged again meanwhile.
 func (t *Table) noteReturn(c *target, now swim.Instant) {
 	c.trusted = now.Add(t.period)
 	if c.wasDown {

@@ -16,7 +16,8 @@ import (
 
 const timeout = 50 * time.Millisecond
 
-// A rig is the directory and the network of a table. All its members offer web, and answer after a millisecond.
+// A rig is the directory and the network of a table. All its members offer web, and answer after a
+// millisecond.
 type rig struct {
 	t     *testing.T
 	table *Table
@@ -64,7 +65,8 @@ func (r *rig) Send(p Ping) time.Duration {
 	return timeout
 }
 
-// pass lets time pass. It checks the invariants, and that every change of the evidence is announced.
+// pass lets time pass. It checks the invariants, and that every change of the evidence is
+// announced.
 func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
 	for end := r.now.Add(d); r.now < end; {

@@ -13,7 +13,8 @@ import (
 // now and then.
 type ErrorLog map[string]*repeated
 
-// Report logs a failed lookup of name, subject to the rate limit, and logs when the lookup succeeds again.
+// Report logs a failed lookup of name, subject to the rate limit, and logs when the lookup succeeds
+// again.
 func (r ErrorLog) Report(log *slog.Logger, now swim.Instant, failure, name string, err error) {
 	switch what := failure + " " + name; {
 	case err != nil && r.failed(now, what):

@@ -104,7 +104,8 @@ func (p *List) logNew(now time.Time, r *reported) {
 	}
 }
 
-// LogDelayed logs the problem descriptions that the rate limit has held back. It is called periodically.
+// LogDelayed logs the problem descriptions that the rate limit has held back. It is called
+// periodically.
 func (p *List) LogDelayed(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -2,10 +2,12 @@ package readiness
 
 import "github.com/selkie-go/selkie/internal/node/joining"
 
-// This file lets the goroutines that copy the maps use the [joining.Machine]. Its exported methods implement the interface
-// Joining of package replication. Those that wait for the loop return zero values once the node is closed.
+// This file lets the goroutines that copy the maps use the [joining.Machine]. Its exported methods
+// implement the interface Joining of package replication. Those that wait for the loop return zero
+// values once the node is closed.
 
-// publish makes the join progress visible to other goroutines. The loop calls it after each input to the state machine.
+// publish makes the join progress visible to other goroutines. The loop calls it after each input
+// to the state machine.
 func (r *Tracker) publish() {
 	if standing := r.machine.Standing(); standing != r.Standing() {
 		r.standing.Store(new(standing))
@@ -16,10 +18,12 @@ func (r *Tracker) publish() {
 // Standing returns how far the node has joined. It does not wait.
 func (r *Tracker) Standing() joining.Standing { return *r.standing.Load() }
 
-// Changed returns a channel that is closed when the result of Standing next changes. It does not wait.
+// Changed returns a channel that is closed when the result of Standing next changes. It does not
+// wait.
 func (r *Tracker) Changed() <-chan struct{} { return r.changed.Next() }
 
-// IsWaiting reports whether the node lacks the maps, and knows of a seed or a member that may have them.
+// IsWaiting reports whether the node lacks the maps, and knows of a seed or a member that may have
+// them.
 func (r *Tracker) IsWaiting() (isWaiting bool) {
 	r.env.DoIfOpen(func() { isWaiting = !r.machine.Standing().HasMaps() && r.machine.IsWaiting(r.env.Clock()) })
 	return isWaiting

@@ -8,16 +8,18 @@ import (
 )
 
 const (
-	// restartWait is how long a node that had left waits for the next of its saved members to return.
+	// restartWait is how long a node that had left waits for the next of its saved members to
+	// return.
 	restartWait = 20 * time.Second
-	// bootstrapWait replaces restartWait while a strict bootstrap is undecided. That can take as long as a DNS
-	// answer is cached, and an orchestrator may start the other members only afterwards.
+	// bootstrapWait replaces restartWait while a strict bootstrap is undecided. That can take as
+	// long as a DNS answer is cached, and an orchestrator may start the other members only
+	// afterwards.
 	bootstrapWait = 2 * time.Minute
 )
 
-// A restartWaiter keeps a node that had left from reporting its saved members down. If the whole cluster was
-// stopped, they have left too, and are about to start again. They may return one by one, so each arrival
-// renews the wait. The zero value does not wait. The loop owns it.
+// A restartWaiter keeps a node that had left from reporting its saved members down. If the whole
+// cluster was stopped, they have left too, and are about to start again. They may return one by
+// one, so each arrival renews the wait. The zero value does not wait. The loop owns it.
 type restartWaiter struct {
 	clock func() swim.Instant
 	await func(time.Duration) // await tells the core how much longer to wait.

@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Tracker decides whether the node is ready: its [joining.Machine] must have joined, and nothing may keep it from working.
+// Tracker decides whether the node is ready: its [joining.Machine] must have joined, and nothing
+// may keep it from working.
 type Tracker struct {
 	cfg      Config
 	env      *loop.Env
@@ -25,11 +26,11 @@ type Tracker struct {
 	machine  *joining.Machine
 	restarts restartWaiter
 
-	// isReachable says that the node has passed the check of its advertised address, or had no peer to test it. It stays true
-	// until the node joins another cluster.
+	// isReachable says that the node has passed the check of its advertised address, or had no peer
+	// to test it. It stays true until the node joins another cluster.
 	isReachable bool
-	// As of the last call of advance, isDecided says that the node has joined or started a cluster, and
-	// hasWaited that firstWaitEnds has passed.
+	// As of the last call of advance, isDecided says that the node has joined or started a cluster,
+	// and hasWaited that firstWaitEnds has passed.
 	isDecided, hasWaited bool
 	// knowledge is that of the machine, as of the last call of advance.
 	knowledge joining.Knowledge
@@ -50,7 +51,8 @@ type Config struct {
 
 	// Unusable returns why the transport cannot be used, or "" if it works.
 	Unusable func() string
-	// IsReturning reports whether the node is finding out which of the members that it remembers still exist.
+	// IsReturning reports whether the node is finding out which of the members that it remembers
+	// still exist.
 	IsReturning func() bool
 	// ListsOthers reports whether the node lists another member that has not left.
 	ListsOthers func() bool
@@ -85,7 +87,8 @@ func NewTracker(cfg Config) *Tracker {
 	return r
 }
 
-// AwaitRestarts gives the saved members time to start again. It applies to a state that was saved after this node left.
+// AwaitRestarts gives the saved members time to start again. It applies to a state that was saved
+// after this node left.
 func (r *Tracker) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.cfg.IsStrict) }
 
 // NoteArrival notes that a member has come up or has restarted.
@@ -97,7 +100,8 @@ func (r *Tracker) Heard(from swim.ID) {
 	delete(r.restarts.absent, from)
 }
 
-// ExpectLists begins to note whose member lists are read. It must precede the first question to a seed.
+// ExpectLists begins to note whose member lists are read. It must precede the first question to a
+// seed.
 func (r *Tracker) ExpectLists() { r.machine.ExpectLists() }
 
 // HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
@@ -122,7 +126,8 @@ func (r *Tracker) WhyUninformed() error {
 	return nil
 }
 
-// LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part of them.
+// LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part
+// of them.
 func (r *Tracker) LacksMaps() bool { return r.machine.LacksMaps() }
 
 // HasMembersEarly reports whether a node that is still joining may already rely on its member list
@@ -137,7 +142,8 @@ func (r *Tracker) IsAboutToKnow() bool {
 	return knowledge == joining.AwaitingCall || knowledge == joining.CatchingUp
 }
 
-// WhyUnjoined explains why a node that has joined or started a cluster does not know that cluster yet, or returns nil.
+// WhyUnjoined explains why a node that has joined or started a cluster does not know that cluster
+// yet, or returns nil.
 func (r *Tracker) WhyUnjoined() error {
 	switch r.machine.Knowledge() {
 	case joining.AwaitingCall:
@@ -227,10 +233,12 @@ func (r *Tracker) advance() {
 	r.isReachable = r.isReachable || (r.isDecided && (!d.HasHeard() || r.cfg.Paths.IsKnown()))
 }
 
-// firstWaitEnds is the time on the node's clock until which the members of a saved state may answer.
+// firstWaitEnds is the time on the node's clock until which the members of a saved state may
+// answer.
 const firstWaitEnds = loop.ClockStart + swim.Instant(seedset.Timeout)
 
-// Run advances the join state machine and the wait for restarting members. The loop calls it in each iteration.
+// Run advances the join state machine and the wait for restarting members. The loop calls it in
+// each iteration.
 func (r *Tracker) Run() {
 	r.advance()
 	r.restarts.run(r.isDecided)
@@ -247,21 +255,23 @@ func (r *Tracker) Due() swim.Instant {
 // IsReady reports whether the node is ready as of the last call of Run.
 func (r *Tracker) IsReady() bool { return r.isDecided && r.obstacle() == nil }
 
-// Restart makes the node unready until it has the members and the maps of the cluster that it is joining.
+// Restart makes the node unready until it has the members and the maps of the cluster that it is
+// joining.
 func (r *Tracker) Restart() {
 	r.machine.Restart()
 	r.publish()
 	r.isReachable = false
 }
 
-// Refresh makes a node that has joined copy the maps, members and tags of a seed, see [joining.Machine.Refresh].
+// Refresh makes a node that has joined copy the maps, members and tags of a seed, see
+// [joining.Machine.Refresh].
 func (r *Tracker) Refresh(seed swim.ID) {
 	r.machine.Refresh(seed, r.env.Clock())
 	r.publish()
 }
 
-// WhyMapsAreLate returns the text of a problem if the node has been waiting for its maps for a reason that may last, or "".
-// isSilent reports whether a member does not answer.
+// WhyMapsAreLate returns the text of a problem if the node has been waiting for its maps for a
+// reason that may last, or "". isSilent reports whether a member does not answer.
 func (r *Tracker) WhyMapsAreLate(now time.Time, isSilent func(swim.ID) bool) string {
 	lost, awaited := r.machine.LostSource(isSilent), r.machine.Awaited()
 	switch {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// A Candidate is a member's score for a lookup key. A member's chance of the highest score is proportional to its weight.
+// A Candidate is a member's score for a lookup key. A member's chance of the highest score is
+// proportional to its weight.
 type Candidate struct {
 	score float64
 	seat  seat
@@ -51,12 +52,14 @@ const FewOwners = 8
 // Position returns the member's page times the page size, plus its index in the page.
 func (c Candidate) Position() int { return int(c.seat) }
 
-// Search returns up to count owners of a key, the most important one first. count must be positive. It uses the memory
-// of best, which must be empty, so a caller that needs few owners can keep them on its stack.
+// Search returns up to count owners of a key, the most important one first. count must be positive.
+// It uses the memory of best, which must be empty, so a caller that needs few owners can keep them
+// on its stack.
 func (x *Table) Search(best []Candidate, key string, count int) []Candidate {
 	hash := beginMix(HashKey(key))
 	best = x.zoneless.best(best, hash, count, 0)
-	// A zone's second-best member ranks behind the best of every other zone, and behind every member without a zone.
+	// A zone's second-best member ranks behind the best of every other zone, and behind every
+	// member without a zone.
 	depth := max(1, count-len(best)-max(0, len(x.zones)-1))
 	ofZone := make([]Candidate, 0, FewOwners)
 	for _, z := range x.zones {
@@ -71,9 +74,10 @@ func (x *Table) Search(best []Candidate, key string, count int) []Candidate {
 
 // rankClaims assigns ranks to the sorted candidates of one zone.
 //
-// Two IPv6 addresses can have the same number, and so equal scores. All versions must order them alike:
-// as a stable sort does that is repeated after each member, in the order of addresses. That puts a claim
-// behind its equals when it is added, and in front of them when a later member of its zone outranks it.
+// Two IPv6 addresses can have the same number, and so equal scores. All versions must order them
+// alike: as a stable sort does that is repeated after each member, in the order of addresses. That
+// puts a claim behind its equals when it is added, and in front of them when a later member of its
+// zone outranks it.
 func rankClaims(claims []Candidate) {
 	var last seat
 	for i := range claims {
@@ -86,7 +90,8 @@ func rankClaims(claims []Candidate) {
 	}
 }
 
-// best adds the best candidates of a zone to an empty list, without ranks. It may leave out scores below least.
+// best adds the best candidates of a zone to an empty list, without ranks. It may leave out scores
+// below least.
 func (z zone) best(claims []Candidate, key uint64, keep int, least float64) []Candidate {
 	draws := make([]draw, 0, FewOwners)
 	for i := range z {
@@ -110,8 +115,8 @@ type draw struct {
 	index int
 }
 
-// highestDraws adds the highest draws of some members to an empty list, in order. Of equal ones the earlier is
-// first. The key and the hashes have passed beginMix.
+// highestDraws adds the highest draws of some members to an empty list, in order. Of equal ones the
+// earlier is first. The key and the hashes have passed beginMix.
 func highestDraws(draws []draw, hashes []uint64, key uint64, keep int) []draw {
 	if keep == 1 && len(hashes) <= fewHashes {
 		return append(draws, highestDraw(hashes, key))
@@ -137,7 +142,8 @@ func highestDraws(draws []draw, hashes []uint64, key uint64, keep int) []draw {
 	}
 }
 
-// fewHashes is the largest number of members for which highestDraw is faster than a search with skipLower.
+// fewHashes is the largest number of members for which highestDraw is faster than a search with
+// skipLower.
 const fewHashes = 128
 
 // highestDraw has no branch that the processor can mispredict.
@@ -152,7 +158,8 @@ func highestDraw(hashes []uint64, key uint64) (d draw) {
 	return d
 }
 
-// skipLower returns the index of the first draw that reaches least before endMix, or len(hashes). It is the hot loop of a search.
+// skipLower returns the index of the first draw that reaches least before endMix, or len(hashes).
+// It is the hot loop of a search.
 func skipLower(hashes []uint64, key, least uint64) int {
 	rest := hashes
 	for len(rest) >= 4 && stirMix(key^rest[0]) < least && stirMix(key^rest[1]) < least &&

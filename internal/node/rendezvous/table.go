@@ -8,12 +8,13 @@ type Table struct {
 	zoneless zone // Each member without a zone counts as a zone of its own.
 }
 
-// A Page has some members whose positions are close together. A new table can reuse the pages that have not changed.
-// The zero value is empty.
+// A Page has some members whose positions are close together. A new table can reuse the pages that
+// have not changed. The zero value is empty.
 type Page struct{ classes []class }
 
-// Add adds a member at the given index of the page. Indexes must ascend. number determines which lookup keys the member owns, and
-// its share is proportional to weight, which must be positive. A member with an empty zone counts as its own zone.
+// Add adds a member at the given index of the page. Indexes must ascend. number determines which
+// lookup keys the member owns, and its share is proportional to weight, which must be positive. A
+// member with an empty zone counts as its own zone.
 func (p *Page) Add(index int, number uint64, zone string, weight int) {
 	key := classKey{zone: zone, weight: float64(weight)}
 	at := slices.IndexFunc(p.classes, func(c class) bool { return c.classKey == key })
@@ -84,8 +85,9 @@ func NewTable(pages []Page, pageSize int) Table {
 // IsEmpty reports whether the table has no members.
 func (x *Table) IsEmpty() bool { return len(x.zones) == 0 && len(x.zoneless) == 0 }
 
-// Equal reports whether two tables have the same members in the same order, with the same numbers, zones and weights.
-// Their positions may differ: isSame reports whether a position of x and one of other hold the same member.
+// Equal reports whether two tables have the same members in the same order, with the same numbers,
+// zones and weights. Their positions may differ: isSame reports whether a position of x and one of
+// other hold the same member.
 func (x *Table) Equal(other *Table, isSame func(ours, theirs int) bool) bool {
 	isSameClass := func(a, b class) bool {
 		return a.classKey == b.classKey && slices.Equal(a.hashes, b.hashes) &&
@@ -95,8 +97,8 @@ func (x *Table) Equal(other *Table, isSame func(ours, theirs int) bool) bool {
 	return isSameZone(x.zoneless, other.zoneless) && slices.EqualFunc(x.zones, other.zones, isSameZone)
 }
 
-// joinClasses joins the equal classes of all pages, because a search of one long list is faster than one of
-// many short ones.
+// joinClasses joins the equal classes of all pages, because a search of one long list is faster
+// than one of many short ones.
 func joinClasses(pages []Page, pageSize int) (joined []class) {
 	places := make(map[classKey]int)
 	var sizes []int                       // sizes counts the members of each joined class.
@@ -131,5 +133,6 @@ func joinClasses(pages []Page, pageSize int) (joined []class) {
 	return joined
 }
 
-// Draw returns the score of an item for a key, from the key's hash and the item's number. Weights and zones play no part.
+// Draw returns the score of an item for a key, from the key's hash and the item's number. Weights
+// and zones play no part.
 func Draw(key, number uint64) uint64 { return mix(key ^ mix(number)) }

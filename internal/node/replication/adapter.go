@@ -18,8 +18,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An Adapter connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
-// It is their [Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
+// An Adapter connects maps and broadcasts, which have goroutines of their own, to the loop and the
+// network. It is their [Cluster]. Any goroutine but the loop may call it, unless a method says
+// otherwise.
 type Adapter struct {
 	cfg      AdapterConfig
 	endpoint *rpc.Endpoint
@@ -44,7 +45,8 @@ type newcomer struct {
 
 const maxNewcomers = 4
 
-// A roster is a snapshot of the core's members. Unlike the node's public view, it does not wait for their names.
+// A roster is a snapshot of the core's members. Unlike the node's public view, it does not wait for
+// their names.
 type roster struct {
 	self   swim.Member[swim.ID]
 	others Members
@@ -52,7 +54,8 @@ type roster struct {
 	view   func() *tree.View
 }
 
-// rosterLife is how long a roster is kept. Dropping it frees memory after joining, and lets the relays notice changed zones.
+// rosterLife is how long a roster is kept. Dropping it frees memory after joining, and lets the
+// relays notice changed zones.
 const rosterLife = 5 * time.Second
 
 // An AdapterConfig configures an adapter.
@@ -65,7 +68,8 @@ type AdapterConfig struct {
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
 	Handle func(from swim.ID, question []byte) ([]byte, error)
-	// Take applies relayed writes or broadcasts, and reports whether to confirm it. Any goroutine but the loop calls it.
+	// Take applies relayed writes or broadcasts, and reports whether to confirm it. Any goroutine
+	// but the loop calls it.
 	Take  func(self swim.ID, parcel []byte) bool
 	Shape tree.Shape
 	// ZoneOf returns the zone of a member, which may be this one. It does not wait.
@@ -74,7 +78,8 @@ type AdapterConfig struct {
 
 // NewAdapter returns an adapter for the maps and the broadcasts of a node.
 func NewAdapter(cfg AdapterConfig) *Adapter {
-	// The size of RPC fragments is fixed, so it reserves space for encryption in case the node gets a key later.
+	// The size of RPC fragments is fixed, so it reserves space for encryption in case the node gets
+	// a key later.
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
 	c := &Adapter{cfg: cfg, loop: cfg.Loop, client: cfg.Client, period: protocol.Period}
@@ -191,7 +196,8 @@ func (c *Adapter) Go(f func(context.Context)) {
 	}
 }
 
-// End makes Go start no more goroutines, because Close may no longer wait for them. The loop calls it when it ends.
+// End makes Go start no more goroutines, because Close may no longer wait for them. The loop calls
+// it when it ends.
 func (c *Adapter) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

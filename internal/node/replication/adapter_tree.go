@@ -18,7 +18,8 @@ func (c *Adapter) newRelay() *tree.Relay {
 	})
 }
 
-// newView builds the relay trees for a member snapshot. If a member's tags are still missing, the snapshot expires early.
+// newView builds the relay trees for a member snapshot. If a member's tags are still missing, the
+// snapshot expires early.
 func (c *Adapter) newView(r *roster) *tree.View {
 	isComplete := true
 	view := tree.NewView(r.self, r.others, func(m swim.Member[swim.ID]) (string, bool) {
@@ -32,8 +33,8 @@ func (c *Adapter) newView(r *roster) *tree.View {
 	return view
 }
 
-// ChooseDirect implements [Cluster]. Over connections each direct call could cost a handshake, and a full link needs the
-// help of the relays under any load.
+// ChooseDirect implements [Cluster]. Over connections each direct call could cost a handshake, and
+// a full link needs the help of the relays under any load.
 func (c *Adapter) ChooseDirect(view *tree.View) bool {
 	if view.Others() > c.cfg.Shape.MaxLight || c.client.OnlyTCP() || c.client.Budget().IsLinkFull() || !c.spreader.IsLight() {
 		return false
@@ -42,7 +43,8 @@ func (c *Adapter) ChooseDirect(view *tree.View) bool {
 	return true
 }
 
-// handle answers a call. A batch that another member sends directly counts towards the load that the relay measures.
+// handle answers a call. A batch that another member sends directly counts towards the load that
+// the relay measures.
 func (c *Adapter) handle(from swim.ID, question []byte) ([]byte, error) {
 	if hasItems(question) {
 		c.spreader.NoteDirect()
@@ -70,8 +72,8 @@ func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, is
 		kind = forRelayInZone
 		needed = feature.Relays | feature.Zones
 	}
-	// The call is made even if the question for the features fails, because it may pass through a third member.
-	// A member that is too old to relay then refuses it.
+	// The call is made even if the question for the features fails, because it may pass through a
+	// third member. A member that is too old to relay then refuses it.
 	if theirs, err := c.cfg.Features.Of(ctx, to); err != nil {
 		stalled()
 	} else if !theirs.Has(needed) {

@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 )
 
-// This file lets an outbox keep accepting items while a member does not answer (rule W10). A member that is merely slow must
-// still slow the sender down, or a flood would queue more than Leave can hand over.
+// This file lets an outbox keep accepting items while a member does not answer (rule W10). A member
+// that is merely slow must still slow the sender down, or a flood would queue more than Leave can
+// hand over.
 
 const (
 	maxBacklog = 16 << 20 // The backlog of one topic may have this many bytes.
@@ -23,13 +24,15 @@ type ping struct {
 	isAnswered atomic.Bool
 }
 
-// fitsBacklog reports whether an outbox at its limit has room for another size bytes. The mutex is held.
+// fitsBacklog reports whether an outbox at its limit has room for another size bytes. The mutex is
+// held.
 func (o *outbox[T]) fitsBacklog(size int) bool {
 	bytes := int(o.bytes-o.items[0].offset) + size + (len(o.items)+1)*itemMemory
 	return bytes <= o.maxBytes && int(o.last()-o.paced)-o.withRelays() < o.limit
 }
 
-// paceOf returns the item from which the outbox's limit counts for a member, and pings a lagging member. The mutex is held.
+// paceOf returns the item from which the outbox's limit counts for a member, and pings a lagging
+// member. The mutex is held.
 func (o *outbox[T]) paceOf(c *cursor) uint64 {
 	lacking := o.items[max(c.taken, o.dropped)-o.dropped:]
 	if o.maxBytes == 0 || len(lacking) <= o.limit/4 {
@@ -42,7 +45,8 @@ func (o *outbox[T]) paceOf(c *cursor) uint64 {
 	if !c.isUnresponsive(patience) {
 		return c.taken
 	}
-	// Our own link may be at fault, so another member has to keep up, unless there was no sign of overload.
+	// Our own link may be at fault, so another member has to keep up, unless there was no sign of
+	// overload.
 	wasKeepingUp := lacking[o.limit/4].added.After(c.confirmedAt) && int(o.last()-o.paced) < o.limit
 	if wasKeepingUp && c.isUnresponsive(8*patience) {
 		return o.last()
@@ -50,12 +54,14 @@ func (o *outbox[T]) paceOf(c *cursor) uint64 {
 	return max(c.taken, o.safe)
 }
 
-// isUnresponsive reports whether a call to the member has failed, or its ping has been unanswered for longer than d.
+// isUnresponsive reports whether a call to the member has failed, or its ping has been unanswered
+// for longer than d.
 func (c *cursor) isUnresponsive(d time.Duration) bool {
 	return c.isSilent() || (c.ping != nil && !c.ping.isAnswered.Load() && time.Since(c.ping.sent) > d)
 }
 
-// startPing asks for the uptime, because that is a small call which every release with calls answers. The mutex is held.
+// startPing asks for the uptime, because that is a small call which every release with calls
+// answers. The mutex is held.
 func (o *outbox[T]) startPing(c *cursor) {
 	p := &ping{sent: time.Now()}
 	c.ping = p

@@ -15,14 +15,15 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Broadcasts delivers items once, and in order, at every other member that was running when they were
-// sent. Each topic has an order and an outbox of its own, so that none waits for another. Its methods
-// may be called concurrently.
+// Broadcasts delivers items once, and in order, at every other member that was running when they
+// were sent. Each topic has an order and an outbox of its own, so that none waits for another. Its
+// methods may be called concurrently.
 //
 //	question  sender u64 | after u64 | missed u64 | length u8, topic | items
 //	answer    how many items were taken u32 | newcomers
 //
-// The sender is a random number for a topic of a process. Items from before the receiver started are left out.
+// The sender is a random number for a topic of a process. Items from before the receiver started
+// are left out.
 type Broadcasts struct {
 	cfg     BroadcastsConfig
 	cluster Cluster
@@ -44,8 +45,9 @@ type BroadcastsConfig struct {
 	Limit int
 	// HasJoined reports whether the search for the cluster is over. Until then no item is dropped.
 	HasJoined func() bool
-	// Receiver returns the function that takes the items of a topic, or nil if we do not have it. Neither may
-	// wait. The function returns false if the sender is to offer the item again in a moment.
+	// Receiver returns the function that takes the items of a topic, or nil if we do not have it.
+	// Neither may wait. The function returns false if the sender is to offer the item again in a
+	// moment.
 	Receiver func(topic string) func(item []byte) bool
 }
 
@@ -70,8 +72,9 @@ func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
 	}
 }
 
-// Add broadcasts an item, and retains the slice. The topic name has at most 255 bytes. Members of release 0.2 get only the
-// default topic. The error wraps [swim.ErrFull], or comes from [Cluster.Refusal].
+// Add broadcasts an item, and retains the slice. The topic name has at most 255 bytes. Members of
+// release 0.2 get only the default topic. The error wraps [swim.ErrFull], or comes from
+// [Cluster.Refusal].
 func (b *Broadcasts) Add(topic string, item []byte) error {
 	c, ok := b.ours.Load(topic)
 	if !ok {
@@ -87,7 +90,8 @@ func (b *Broadcasts) channels() (all []*channel) {
 	return all
 }
 
-// An offer is a decoded batch of broadcasts, received directly (as a question) or through relays (as a parcel).
+// An offer is a decoded batch of broadcasts, received directly (as a question) or through relays
+// (as a parcel).
 type offer struct {
 	sender, after uint64
 	detail        uint64 // A question puts the count of missed items here, and a parcel the newest known generation.
@@ -105,7 +109,8 @@ func readOffer(b []byte) (o offer, ok bool) {
 	return o, o.after <= math.MaxInt64
 }
 
-// answer delivers the items of a call. It refuses a pipelined call (isAhead) that has overtaken earlier items.
+// answer delivers the items of a call. It refuses a pipelined call (isAhead) that has overtaken
+// earlier items.
 func (b *Broadcasts) answer(question []byte, isAhead bool) ([]byte, error) {
 	o, ok := readOffer(question)
 	if !ok {
@@ -128,8 +133,9 @@ func (b *Broadcasts) answer(question []byte, isAhead bool) ([]byte, error) {
 	return b.cluster.AppendNewcomers(binary.BigEndian.AppendUint32(nil, taken)), nil
 }
 
-// takeParcel reports whether we have taken all items of a parcel. It takes none after a gap, and none that may be older than
-// this process. In these cases only the sender knows what we are to get.
+// takeParcel reports whether we have taken all items of a parcel. It takes none after a gap, and
+// none that may be older than this process. In these cases only the sender knows what we are to
+// get.
 func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
 	o, ok := readOffer(parcel)
 	if !ok {
@@ -150,7 +156,8 @@ func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
 	return isAll
 }
 
-// take delivers the new items of an offer until one finds no room. deliver is nil without the topic. The mutex is held.
+// take delivers the new items of an offer until one finds no room. deliver is nil without the
+// topic. The mutex is held.
 func (b *Broadcasts) take(o offer, deliver func([]byte) bool) (taken uint32, isAll bool) {
 	latest, isAll := b.senders[o.sender].number, true
 	for item := range replica.Items(o.items) {
@@ -164,7 +171,8 @@ func (b *Broadcasts) take(o offer, deliver func([]byte) bool) (taken uint32, isA
 	return taken, isAll
 }
 
-// Expire forgets senders that have long been quiet, and tells returning members what they missed. Call it periodically.
+// Expire forgets senders that have long been quiet, and tells returning members what they missed.
+// Call it periodically.
 func (b *Broadcasts) Expire() {
 	for _, c := range b.channels() {
 		c.out.remind()

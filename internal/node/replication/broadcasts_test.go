@@ -145,7 +145,8 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// A member that was declared down has a new identity, and so another place in the tree than its parcel has left from.
+// A member that was declared down has a new identity, and so another place in the tree than its
+// parcel has left from.
 func TestOwnParcelThatComesBackIsConfirmedButNotDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &pair{t: t}

@@ -95,8 +95,8 @@ func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int
 	return first + int(binary.BigEndian.Uint32(answer)), nil
 }
 
-// startOf returns when a member started, or the zero time if that was before all items of a batch. The member need not be
-// asked if we knew it before the items were added.
+// startOf returns when a member started, or the zero time if that was before all items of a batch.
+// The member need not be asked if we knew it before the items were added.
 func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (time.Time, error) {
 	if next.missed == 0 && len(next.items) > 0 && c.out.cluster.LastArrival().Before(next.items[0].added) {
 		return time.Time{}, nil
@@ -104,7 +104,8 @@ func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (
 	return c.starts.of(ctx, id)
 }
 
-// pack encodes a batch for the relays. The format is that of a direct call, with the newest known generation in place of missed.
+// pack encodes a batch for the relays. The format is that of a direct call, with the newest known
+// generation in place of missed.
 func (c *channel) pack(next *batch[[]byte], view *tree.View) (parcel []byte, count int) {
 	newest := view.Newest()
 	if time.Since(next.items[0].added) > time.Second/2 { // Some members may have started since the item was added.
@@ -114,7 +115,8 @@ func (c *channel) pack(next *batch[[]byte], view *tree.View) (parcel []byte, cou
 	return c.encode(next.items, next.after, newest, next.size)
 }
 
-// encode packs items into a question until it has reached size bytes, and returns how many it has packed.
+// encode packs items into a question until it has reached size bytes, and returns how many it has
+// packed.
 func (c *channel) encode(items []item[[]byte], after, detail uint64, size int) (question []byte, count int) {
 	question = []byte{forBroadcasts}
 	for _, number := range []uint64{c.sender, after, detail} {
@@ -127,8 +129,8 @@ func (c *channel) encode(items []item[[]byte], after, detail uint64, size int) (
 	return question, count
 }
 
-// awaitNewcomers waits for at most a period until we know the members that have just joined through the receiver of a batch.
-// Meanwhile the outbox keeps the items, which the newcomers need too.
+// awaitNewcomers waits for at most a period until we know the members that have just joined through
+// the receiver of a batch. Meanwhile the outbox keeps the items, which the newcomers need too.
 func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
 	for waited := 0; waited < roundsInPeriod && !c.out.cluster.KnowsNewcomers(newcomers); waited++ {
 		if sleep(ctx, c.out.period/roundsInPeriod, nil) != nil {

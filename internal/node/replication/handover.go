@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file implements the waits that ensure that another member has a copy of this node's map entries.
+// This file implements the waits that ensure that another member has a copy of this node's map
+// entries.
 
 var (
 	errNobodyStays = errors.New("no other member stays")
@@ -25,8 +26,9 @@ var (
 	errNotKept     = errors.New("a member of an older release has other values, and may lack the merge function")
 )
 
-// AwaitJoinedOrSent waits until the maps of the cluster have arrived, or until another member has all our writes and
-// broadcasts. Before that, a node that is joining cannot tell to whom it has to hand them over.
+// AwaitJoinedOrSent waits until the maps of the cluster have arrived, or until another member has
+// all our writes and broadcasts. Before that, a node that is joining cannot tell to whom it has to
+// hand them over.
 func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
 	for {
 		changed := m.cfg.Joining.Changed()
@@ -49,10 +51,11 @@ func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
 // Hurry sends our writes without a pause, and returns the number of the last one.
 func (m *Maps) Hurry() uint64 { return m.out.hurry() }
 
-// Sync waits until our writes up to last are at another member. It returns false and no error if no active member stays.
+// Sync waits until our writes up to last are at another member. It returns false and no error if no
+// active member stays.
 //
-// The outbox usually gets the confirmation. Meanwhile Sync repairs only with the members that the outbox has no more
-// to offer to, so a late answer causes no work (rule H1).
+// The outbox usually gets the confirmation. Meanwhile Sync repairs only with the members that the
+// outbox has no more to offer to, so a late answer causes no work (rule H1).
 func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err error) {
 	var repairs sync.WaitGroup
 	defer repairs.Wait()
@@ -115,7 +118,8 @@ func (m *Maps) isConfirmed(last uint64) bool {
 	return m.out.status().safe >= last && len(m.unconfirmed.byMap(last)) == 0
 }
 
-// beyondOutbox returns the members that could confirm our writes up to last, but only by comparing whole stores.
+// beyondOutbox returns the members that could confirm our writes up to last, but only by comparing
+// whole stores.
 func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
 	isSafe := m.out.status().safe >= last
 	merged := m.unconfirmed.byMap(last)
@@ -128,8 +132,9 @@ func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
 	return found
 }
 
-// prospect returns the last item that the outbox will not send to a member again, and whether the member's receipts can still
-// make items safe. They cannot if an earlier item was dropped, or the member may not have kept it.
+// prospect returns the last item that the outbox will not send to a member again, and whether the
+// member's receipts can still make items safe. They cannot if an earlier item was dropped, or the
+// member may not have kept it.
 func (o *outbox[T]) prospect(id swim.ID) (passed uint64, mayConfirm bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -140,7 +145,8 @@ func (o *outbox[T]) prospect(id swim.ID) (passed uint64, mayConfirm bool) {
 	return max(c.taken, o.dropped), max(c.from, o.dropped) <= o.safe && c.taken < o.last()
 }
 
-// mayKeepAny reports whether a member may have the merge function of any map whose first unconfirmed write is at most number.
+// mayKeepAny reports whether a member may have the merge function of any map whose first
+// unconfirmed write is at most number.
 func (m *Maps) mayKeepAny(id swim.ID, firsts map[string]uint64, number uint64) bool {
 	l, isKnown := m.functions.of(id)
 	for name, first := range firsts {
@@ -181,9 +187,9 @@ func cause(ctx context.Context, last error) error {
 	return fmt.Errorf("%w: %w", last, context.Cause(ctx))
 }
 
-// HandOver waits until a member that stays has all our entries, whoever wrote them: their writers may have handed them to us. If
-// this node has a map's merge function, the map's merged values must reach a member that has it too. There is nothing to do if
-// all others leave, too.
+// HandOver waits until a member that stays has all our entries, whoever wrote them: their writers
+// may have handed them to us. If this node has a map's merge function, the map's merged values must
+// reach a member that has it too. There is nothing to do if all others leave, too.
 func (m *Maps) HandOver(ctx context.Context) error {
 	m.With(func(s *replica.Store) { // Taking the store waits for the entries that are arriving.
 		for _, e := range s.MergedValues() {
@@ -223,8 +229,8 @@ func (m *Maps) HandOver(ctx context.Context) error {
 	}
 }
 
-// awaitFirstCopy waits while the outbox can still deliver our writes to some member. Comparing stores would send them a second
-// time.
+// awaitFirstCopy waits while the outbox can still deliver our writes to some member. Comparing
+// stores would send them a second time.
 func (m *Maps) awaitFirstCopy(ctx context.Context) {
 	for {
 		progress := m.out.progressIfUnsent()
@@ -235,7 +241,8 @@ func (m *Maps) awaitFirstCopy(ctx context.Context) {
 	}
 }
 
-// drain briefly waits for the outbox to reach all members, which would otherwise need seconds to catch up by anti-entropy.
+// drain briefly waits for the outbox to reach all members, which would otherwise need seconds to
+// catch up by anti-entropy.
 func (m *Maps) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.RoundTrip)
 	defer cancel()
@@ -251,8 +258,9 @@ func (m *Maps) drain(ctx context.Context) {
 // maxHanding limits how many members a handover tries at once.
 const maxHanding = 8
 
-// handToAny hands our entries to members until a member that stays has them, and the merged values up to write last are safe. It
-// tries a further member after a failure or a silent round trip, so a dead member causes only a short delay (rule H2).
+// handToAny hands our entries to members until a member that stays has them, and the merged values
+// up to write last are safe. It tries a further member after a failure or a silent round trip, so a
+// dead member causes only a short delay (rule H2).
 func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (failed error) {
 	members = m.bestFirst(members, last)
 	var all sync.WaitGroup
@@ -295,8 +303,9 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 	return cmp.Or(failed, noFunction, errNobodyStays)
 }
 
-// bestFirst orders the candidates for a handover. Members known to have a needed merge function come first, and members known to
-// lack it come last. Ties go to the member that has more of our writes, and are otherwise random.
+// bestFirst orders the candidates for a handover. Members known to have a needed merge function
+// come first, and members known to lack it come last. Ties go to the member that has more of our
+// writes, and are otherwise random.
 func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
 	var having, unknown, lacking []swim.ID
 	merged := m.unconfirmed.byMap(last)
@@ -318,8 +327,8 @@ func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
 	return slices.Concat(having, unknown, lacking)
 }
 
-// handTo hands our entries to a member, and signals each of its answers. It returns nil if the member stays, and the
-// merged values up to write last are safe now.
+// handTo hands our entries to a member, and signals each of its answers. It returns nil if the
+// member stays, and the merged values up to write last are safe now.
 func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan struct{}) error {
 	r := m.store.NewRepair()
 	flags, err := m.runRepair(ctx, r, to, func(byte) bool {
@@ -350,8 +359,9 @@ func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan
 	return errNoFunction
 }
 
-// confirmRepaired confirms the merged writes up to last that a repair has made safe at a member with the merge functions l. An
-// older release confirms only the values that it already had. The next repair shows whether it has kept the rest.
+// confirmRepaired confirms the merged writes up to last that a repair has made safe at a member
+// with the merge functions l. An older release confirms only the values that it already had. The
+// next repair shows whether it has kept the rest.
 func (m *Maps) confirmRepaired(r *replica.Repair, l functionList, last uint64) {
 	sent := make(map[key]bool, len(r.Sent))
 	for _, e := range r.Sent {

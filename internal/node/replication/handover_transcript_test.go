@@ -17,8 +17,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// TestHandoverTranscripts runs the files in testdata/handover on a node that has the merge function of the map m. A call
-// takes 10 ms, and a repair consists of the calls hello, list, get and put. The commands are:
+// TestHandoverTranscripts runs the files in testdata/handover on a node that has the merge function
+// of the map m. A call takes 10 ms, and a repair consists of the calls hello, list, get and put.
+// The commands are:
 //
 //	a joins|joins-with-function    add a member; the first is a, the second b
 //	a answers|is-slow|is-silent|is-leaving
@@ -47,7 +48,8 @@ type handoverScript struct {
 	log       []string
 }
 
-// patience is how long the commands sync and leave wait, and slowAnswer how long a slow member takes.
+// patience is how long the commands sync and leave wait, and slowAnswer how long a slow member
+// takes.
 const patience, slowAnswer = 5 * time.Second, time.Second
 
 func (s *handoverScript) Call(ctx context.Context, to swim.ID, question []byte, size int) ([]byte, error) {

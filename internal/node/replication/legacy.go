@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file replicates to members of release 0.2, which answer no calls, by gossip and by sketches (summaries of a store).
+// This file replicates to members of release 0.2, which answer no calls, by gossip and by sketches
+// (summaries of a store).
 
 // A gossiper hands each item of an outbox to gossip once, however many older members there are.
 type gossiper struct {
@@ -25,7 +26,8 @@ func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, t
 // maxGossip is how many items are handed to the goroutine of the protocol at once.
 const maxGossip = 256
 
-// gossip queues the count items that follow item number after, and returns how many of them are queued by now.
+// gossip queues the count items that follow item number after, and returns how many of them are
+// queued by now.
 func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int {
 	g.turn.lock()
 	defer g.turn.unlock()
@@ -49,7 +51,8 @@ func (g *gossiper) linger(ctx context.Context, d time.Duration) {
 	_ = sleep(ctx, time.Until(until), nil)
 }
 
-// gossip queues a batch for gossip, and returns how many items it took. An exchange of sketches repairs oversized entries.
+// gossip queues a batch for gossip, and returns how many items it took. An exchange of sketches
+// repairs oversized entries.
 func (m *Maps) gossip(next batch[key]) int {
 	return m.gossiper.gossip(next.after, len(next.items), func(i int) (change []byte) {
 		m.With(func(s *replica.Store) {
@@ -70,8 +73,8 @@ func (m *Maps) sketch(with swim.ID) {
 	}
 }
 
-// handToOlder sends an older member our unconfirmed writes. If we are leaving, it also sends all other entries that the member
-// lacks, because their other holders may be gone.
+// handToOlder sends an older member our unconfirmed writes. If we are leaving, it also sends all
+// other entries that the member lacks, because their other holders may be gone.
 func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 	if m.isMatchedBy(to) {
 		return nil // This succeeds even where no stream works.
@@ -107,10 +110,12 @@ func (m *Maps) isMatchedBy(id swim.ID) bool {
 	return d != nil && d.from == id && m.Status().Matches(d.sum)
 }
 
-// maxWanted is how many entries an older member is asked for at once. Its answer can hold eight entries of maximum size.
+// maxWanted is how many entries an older member is asked for at once. Its answer can hold eight
+// entries of maximum size.
 const maxWanted = 8
 
-// confirmAtOlder confirms the merged writes up to last whose values an older member turns out to have.
+// confirmAtOlder confirms the merged writes up to last whose values an older member turns out to
+// have.
 func (m *Maps) confirmAtOlder(ctx context.Context, at swim.ID, last uint64) error {
 	var values []*replica.Entry
 	m.With(func(s *replica.Store) {
@@ -137,10 +142,12 @@ func (m *Maps) confirmAtOlder(ctx context.Context, at swim.ID, last uint64) erro
 	return nil
 }
 
-// maxReplies bounds the depth of a conversation. A valid exchange of sketches splits them fewer times than this.
+// maxReplies bounds the depth of a conversation. A valid exchange of sketches splits them fewer
+// times than this.
 const maxReplies = 16
 
-// converse sends items to an older member, and then our replies to its answers, until there are none.
+// converse sends items to an older member, and then our replies to its answers, until there are
+// none.
 func (m *Maps) converse(ctx context.Context, with swim.ID, items [][]byte, depth int) error {
 	if depth > maxReplies {
 		return errMalformed

@@ -10,8 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Gossip implements [Cluster]. Map entries take at most half of the queue, because lost entries are repaired later and lost
-// broadcasts are not.
+// Gossip implements [Cluster]. Map entries take at most half of the queue, because lost entries are
+// repaired later and lost broadcasts are not.
 func (c *Adapter) Gossip(items [][]byte) (count int) {
 	c.loop.DoIfOpen(func() {
 		core := c.loop.Core()

@@ -10,10 +10,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file takes the items of release 0.2 that arrive in packets. The loop must neither run a merge function nor wait
-// for one, so it leaves them to a goroutine that exists only while there are some.
+// This file takes the items of release 0.2 that arrive in packets. The loop must neither run a
+// merge function nor wait for one, so it leaves them to a goroutine that exists only while there
+// are some.
 
-// maxOlderItems is how many items may wait for the store. An exchange of sketches later repairs dropped entries.
+// maxOlderItems is how many items may wait for the store. An exchange of sketches later repairs
+// dropped entries.
 const maxOlderItems = 4096
 
 var errOlderItems = errors.New("too many items of release 0.2 wait for the maps")
@@ -32,8 +34,9 @@ type olderInbox struct {
 	changes uint64 // The loop numbers the changes that it hands to gossip with this counter.
 }
 
-// HandleGossip handles a change as [swim.BroadcastHandler] does. Another member's change is never reported as new: once the store
-// has taken it, we gossip it as our own. The loop calls HandleGossip.
+// HandleGossip handles a change as [swim.BroadcastHandler] does. Another member's change is never
+// reported as new: once the store has taken it, we gossip it as our own. The loop calls
+// HandleGossip.
 func (m *Maps) HandleGossip(item []byte, isOurs bool) (key swim.Key, isNew bool, err error) {
 	name, err := replica.NameOfChange(item)
 	if err != nil {
@@ -46,8 +49,8 @@ func (m *Maps) HandleGossip(item []byte, isOurs bool) (key swim.Key, isNew bool,
 	return swim.Key{Name: name, Version: m.inbox.changes}, true, nil
 }
 
-// HandleItem handles an item as [swim.StateHandler] does. It answers a question at once if the store is free, because
-// only then can the answers share packets. The loop calls it.
+// HandleItem handles an item as [swim.StateHandler] does. It answers a question at once if the
+// store is free, because only then can the answers share packets. The loop calls it.
 func (m *Maps) HandleItem(from swim.ID, item []byte, room int) (answers [][]byte, err error) {
 	if replica.IsEntry(item) || !m.turn.tryLock() {
 		return nil, m.queueOlder(from, item)
@@ -88,7 +91,8 @@ func (in *olderInbox) next() (items []olderItem) {
 	return items
 }
 
-// drainOlder ignores errors. The store counts the entries that it refuses, and sketches offer them again.
+// drainOlder ignores errors. The store counts the entries that it refuses, and sketches offer them
+// again.
 func (m *Maps) drainOlder(ctx context.Context) {
 	for items := m.inbox.next(); len(items) > 0 && ctx.Err() == nil; items = m.inbox.next() {
 		for _, next := range items {

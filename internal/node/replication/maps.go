@@ -16,7 +16,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Maps keeps a store equal to the stores of the other members. Its methods may be called concurrently.
+// Maps keeps a store equal to the stores of the other members. Its methods may be called
+// concurrently.
 //
 //	question  wall clock in milliseconds u64 | a question for [replica.Store.Answer]
 //	answer    wall clock in milliseconds u64 | flags u8 | its answer
@@ -64,17 +65,19 @@ type MapsConfig struct {
 	WriterOf func(swim.ID) uint64
 	// Joining decides whether we have copied the cluster's maps yet.
 	Joining Joining
-	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind. The member is zero
-	// if its write was relayed.
+	// WrongClock is told if the clock of another member is more than a day ahead of ours, or
+	// behind. The member is zero if its write was relayed.
 	WrongClock func(member swim.ID, ahead time.Duration)
 }
 
-// Joining gives access to the node's [joining.Machine]. All methods except Standing and Changed block on the loop.
+// Joining gives access to the node's [joining.Machine]. All methods except Standing and Changed
+// block on the loop.
 type Joining interface {
 	Standing() joining.Standing
 	// Changed returns a channel that is closed when the result of Standing next changes.
 	Changed() <-chan struct{}
-	// IsWaiting reports whether we lack the maps, and know of a seed or a member that may have them.
+	// IsWaiting reports whether we lack the maps, and know of a seed or a member that may have
+	// them.
 	IsWaiting() bool
 	NoteLongCopy(joining.Copy)
 	NoteCopy(joining.Copy)
@@ -91,7 +94,8 @@ type Status struct {
 	hasUnmerged bool
 }
 
-// A key identifies a written entry by map name and map key. The outbox holds no values: a member is sent the latest value.
+// A key identifies a written entry by map name and map key. The outbox holds no values: a member is
+// sent the latest value.
 type key struct{ name, key string }
 
 func keyOf(e *replica.Entry) key { return key{e.Map, e.Key} }
@@ -233,9 +237,9 @@ func (m *Maps) takeParcel(parcel []byte) bool {
 	return err == nil && m.cluster.Refusal() == nil
 }
 
-// put returns the question for the first count items of a batch, and the merged values in it. The store has only the latest
-// value of a key, which has to travel in the place of its own write (rule W11). So if a key was written again since the
-// batch was taken, the batch is extended.
+// put returns the question for the first count items of a batch, and the merged values in it. The
+// store has only the latest value of a key, which has to travel in the place of its own write
+// (rule W11). So if a key was written again since the batch was taken, the batch is extended.
 func (m *Maps) put(next *batch[key]) (question []byte, count int, merged []*replica.Entry) {
 	question = replica.Put()
 	m.With(func(s *replica.Store) {
@@ -288,8 +292,8 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 	return append(append(m.appendClock(nil), flags), answer...), err
 }
 
-// joiningFlags says how far we have joined. Until we have the member list, we do not tell other members that our copy
-// is complete, because they would rely on our list too.
+// joiningFlags says how far we have joined. Until we have the member list, we do not tell other
+// members that our copy is complete, because they would rely on our list too.
 func (m *Maps) joiningFlags() (flags byte) {
 	isWaiting := !m.IsComplete() && m.cfg.Joining.IsWaiting()
 	standing := m.cfg.Joining.Standing() // The wait may have ended meanwhile.

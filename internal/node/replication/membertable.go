@@ -7,13 +7,15 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A memberTable caches a fact that never changes for a member's identity. The zero value is ready for concurrent use.
+// A memberTable caches a fact that never changes for a member's identity. The zero value is ready
+// for concurrent use.
 type memberTable[V any] struct {
 	mu    sync.Mutex
 	known map[swim.ID]V
 }
 
-// note stores the fact about a member, and drops inactive members once they may outnumber the active members.
+// note stores the fact about a member, and drops inactive members once they may outnumber the
+// active members.
 func (t *memberTable[V]) note(id swim.ID, fact V, members Members) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -44,8 +46,9 @@ func (t *memberTable[V]) isEmpty() bool {
 	return len(t.known) == 0
 }
 
-// anyActive reports whether the table has an active member, and drops inactive members that it comes across. It gets
-// the members only if the table is not empty, because that may wait for the loop.
+// anyActive reports whether the table has an active member, and drops inactive members that it
+// comes across. It gets the members only if the table is not empty, because that may wait for the
+// loop.
 func (t *memberTable[V]) anyActive(getMembers func() Members) bool {
 	if t.isEmpty() {
 		return false

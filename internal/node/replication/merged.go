@@ -10,9 +10,10 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file tracks which merged values are safe, that is, held by another member that will keep them. That member needs
-// the map's merge function, or it would keep only the latest write. An older member does not list its functions, so a
-// value is safe there only after a check has found it there.
+// This file tracks which merged values are safe, that is, held by another member that will keep
+// them. That member needs the map's merge function, or it would keep only the latest write. An
+// older member does not list its functions, so a value is safe there only after a check has found
+// it there.
 
 // A functionList is what a member says about its merge functions.
 type functionList struct {
@@ -23,7 +24,8 @@ type functionList struct {
 func (l functionList) has(name string) bool     { return slices.Contains(l.names, name) }
 func (l functionList) mayHave(name string) bool { return l.isOlder || l.has(name) }
 
-// functionsOf returns a member's merge functions, and asks for them unless they are cached or its flags say enough.
+// functionsOf returns a member's merge functions, and asks for them unless they are cached or its
+// flags say enough.
 func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functionList, error) {
 	l, isKnown := m.functions.of(id)
 	if isKnown {
@@ -68,8 +70,9 @@ type unconfirmed struct {
 // A writeRange has the numbers of the first and the last write to a key that may be unconfirmed.
 type writeRange struct{ first, last uint64 }
 
-// everything is a write number above all real ones, so as an upper limit it selects every write. [Maps.HandOver] needs
-// that, because a leaving node must also pass on the values that other members wrote.
+// everything is a write number above all real ones, so as an upper limit it selects every write.
+// [Maps.HandOver] needs that, because a leaving node must also pass on the values that other
+// members wrote.
 const everything = math.MaxUint64
 
 func (u *unconfirmed) add(k key, number uint64) {

@@ -13,14 +13,16 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An outbox sends a sequence of items to every active member, to each at its own pace. Items are numbered from 1, and a watermark
-// is the number up to which all items meet a condition. The outbox has goroutines only while it has items.
-// docs/internals/replication.md has its rules, and check verifies what the comments here state.
+// An outbox sends a sequence of items to every active member, to each at its own pace. Items are
+// numbered from 1, and a watermark is the number up to which all items meet a condition. The outbox
+// has goroutines only while it has items. docs/internals/replication.md has its rules, and check
+// verifies what the comments here state.
 type outbox[T any] struct {
 	cluster Cluster
 	period  time.Duration // This is the protocol's probe period.
 	limit   int           // The outbox holds at most this many items for a responsive member.
-	// maxBytes bounds the backlog beyond limit for unresponsive members. If it is zero, limit applies to all members.
+	// maxBytes bounds the backlog beyond limit for unresponsive members. If it is zero, limit
+	// applies to all members.
 	maxBytes int
 	// keep is how long an item stays for members that we do not know yet, or wrongly list as down.
 	keep time.Duration
@@ -28,10 +30,12 @@ type outbox[T any] struct {
 	hasJoined func() bool
 	// send sends the first items of a batch.
 	send func(context.Context, swim.ID, batch[T]) (receipt, error)
-	// pack returns a parcel for the relays with the first count items of a batch. It may extend the batch.
+	// pack returns a parcel for the relays with the first count items of a batch. It may extend the
+	// batch.
 	pack func(*batch[T], *tree.View) (parcel []byte, count int)
-	// isTakenAnyTime says that receivers accept duplicates, items out of order, and items from before their own start. Such items
-	// may be relayed again, and only the sender can keep them in order.
+	// isTakenAnyTime says that receivers accept duplicates, items out of order, and items from
+	// before their own start. Such items may be relayed again, and only the sender can keep them in
+	// order.
 	isTakenAnyTime bool
 
 	work     loop.Notifier // work fires when there are new items, or a member is ready for more.
@@ -47,34 +51,37 @@ type outbox[T any] struct {
 	cursors map[swim.Addr]*cursor
 	// relayed is the progress of the relays in a large cluster.
 	relayed relayed
-	// isRunning says that the goroutine that calls round is running, which it always is while there are items.
+	// isRunning says that the goroutine that calls round is running, which it always is while there
+	// are items.
 	isRunning bool
 
 	// None of the following watermarks exceeds the last item.
 
-	// dropped is the watermark of the items that the outbox no longer has, and droppedAt is when the last of them was
-	// added. It never decreases.
+	// dropped is the watermark of the items that the outbox no longer has, and droppedAt is when
+	// the last of them was added. It never decreases.
 	dropped   uint64
 	droppedAt time.Time
-	// slowest is the watermark of the items that all active members have taken, as of the latest round. It decreases
-	// when a member that lacks items becomes active.
+	// slowest is the watermark of the items that all active members have taken, as of the latest
+	// round. It decreases when a member that lacks items becomes active.
 	slowest uint64
-	// awaited is like slowest, but leaves out the members that have been silent for too long. Only items up to it may be
-	// dropped. Until the node has joined, it does not exceed safe.
+	// awaited is like slowest, but leaves out the members that have been silent for too long. Only
+	// items up to it may be dropped. Until the node has joined, it does not exceed safe.
 	awaited uint64
-	// paced is like awaited, but leaves out all members that do not answer. The limit counts from here. It never decreases, so a
-	// returning member can work through its backlog until limit new items have been added.
+	// paced is like awaited, but leaves out all members that do not answer. The limit counts from
+	// here. It never decreases, so a returning member can work through its backlog until limit new
+	// items have been added.
 	paced uint64
-	// safe is the watermark of the items that another member keeps, so that they would survive our crash. It never
-	// decreases.
+	// safe is the watermark of the items that another member keeps, so that they would survive our
+	// crash. It never decreases.
 	safe uint64
-	// hurried is the watermark of the items for which somebody waits. They are urgent while it exceeds safe.
+	// hurried is the watermark of the items for which somebody waits. They are urgent while it
+	// exceeds safe.
 	hurried uint64
 
 	// abandoned counts the items that were dropped while an active member lacked them.
 	abandoned uint64
-	// pioneer is the member whose running batch is the first copy of some items, and which therefore has priority on a
-	// slow link. It is nil if there is none.
+	// pioneer is the member whose running batch is the first copy of some items, and which
+	// therefore has priority on a slow link. It is nil if there is none.
 	pioneer *cursor
 }
 
@@ -92,7 +99,8 @@ type batch[T any] struct {
 	missedAt    time.Time // The latest missed item was added at this time.
 	size        int       // A call takes no further item once it has this many bytes.
 	isFirstCopy bool      // No member has the last items yet, so this batch has priority.
-	// isAhead says that the member has not confirmed the items before these, which it may therefore get later or never.
+	// isAhead says that the member has not confirmed the items before these, which it may therefore
+	// get later or never.
 	isAhead bool
 }
 
@@ -104,23 +112,28 @@ type receipt struct {
 }
 
 const (
-	// Rounds are a fraction of a period apart, so that close items share a batch. Each member served lengthens the pause.
+	// Rounds are a fraction of a period apart, so that close items share a batch. Each member
+	// served lengthens the pause.
 	roundsInPeriod = 50
 	longestRound   = 100 * time.Millisecond
 	timeForMember  = 200 * time.Microsecond
-	// freePauses is the total pause time that an outbox may skip after being idle, so that only sustained traffic is batched.
+	// freePauses is the total pause time that an outbox may skip after being idle, so that only
+	// sustained traffic is batched.
 	freePauses = 100 * time.Millisecond
 	// smallBatch is the size up to which a batch is expected to fit into one datagram, in bytes.
 	smallBatch   = 1100
 	itemOverhead = 4
-	// bytesInRound bounds the memory for the batches of all members together, as far as minBatch allows.
+	// bytesInRound bounds the memory for the batches of all members together, as far as minBatch
+	// allows.
 	bytesInRound, minBatch = 16 << 20, 16 << 10
 )
 
-// silenceTimeout returns for how long a member may not answer before items are dropped without it (rule W3).
+// silenceTimeout returns for how long a member may not answer before items are dropped without it
+// (rule W3).
 func silenceTimeout(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
 
-// offer appends an item of size bytes, unless the node refuses it or an item that a member needs would be dropped (rule W7).
+// offer appends an item of size bytes, unless the node refuses it or an item that a member needs
+// would be dropped (rule W7).
 func (o *outbox[T]) offer(value T, size int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -182,7 +195,8 @@ func (o *outbox[T]) extend(b *batch[T]) {
 	}
 }
 
-// isSmallAfter reports whether there are items after the given number, and they total at most smallBatch bytes.
+// isSmallAfter reports whether there are items after the given number, and they total at most
+// smallBatch bytes.
 func (o *outbox[T]) isSmallAfter(number uint64) bool {
 	return o.dropped <= number && number < o.last() && o.bytes-o.items[number-o.dropped].offset <= smallBatch
 }
@@ -249,7 +263,8 @@ func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration
 
 func (o *outbox[T]) shortestPause() time.Duration { return min(o.period/roundsInPeriod, longestRound) }
 
-// startAll begins to send to the members that need items from us, and returns their number. The mutex is held.
+// startAll begins to send to the members that need items from us, and returns their number. The
+// mutex is held.
 func (o *outbox[T]) startAll() (count int) {
 	if o.isTakenAnyTime && o.relayed.view != nil {
 		o.rewind()
@@ -276,7 +291,8 @@ func (o *outbox[T]) startAll() (count int) {
 	return count
 }
 
-// follow adjusts the cursors to the members, and decides which items may be dropped (rule W6). The mutex is held.
+// follow adjusts the cursors to the members, and decides which items may be dropped (rule W6). The
+// mutex is held.
 func (o *outbox[T]) follow(members Members) {
 	if o.cursors == nil {
 		o.cursors = make(map[swim.Addr]*cursor)
@@ -313,7 +329,8 @@ func (o *outbox[T]) follow(members Members) {
 	o.paced = max(o.paced, paced)
 }
 
-// progressIfUnsent returns a channel that is closed at the next progress, or nil if all items have reached another member.
+// progressIfUnsent returns a channel that is closed at the next progress, or nil if all items have
+// reached another member.
 func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 	progress := o.progress.Next()
 	if s := o.status(); s.safe < s.last {
@@ -322,9 +339,10 @@ func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 	return nil
 }
 
-// isBehind reports whether a member that answers has been waiting for an item for longer than its path explains, or
-// for so long that digests show the difference. On a full link, the estimate of the path includes the queue. Items that
-// are with the relays count only if they fill a batch, because a few always are.
+// isBehind reports whether a member that answers has been waiting for an item for longer than its
+// path explains, or for so long that digests show the difference. On a full link, the estimate of
+// the path includes the queue. Items that are with the relays count only if they fill a batch,
+// because a few always are.
 func (o *outbox[T]) isBehind(id swim.ID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -359,7 +377,8 @@ func (o *outbox[T]) markSafe(number uint64) {
 // An outboxStatus is a snapshot of an outbox's delivery progress.
 type outboxStatus struct {
 	last, safe, abandoned uint64
-	// lacked counts the items that an active member lacked at the last update, and pending the part that we still hold.
+	// lacked counts the items that an active member lacked at the last update, and pending the part
+	// that we still hold.
 	pending, lacked int
 }
 
@@ -369,7 +388,8 @@ func (o *outbox[T]) status() outboxStatus {
 	return outboxStatus{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped)), int(o.last() - o.slowest)}
 }
 
-// update applies the current member list to the cursors without waiting for the next round, and returns that list.
+// update applies the current member list to the cursors without waiting for the next round, and
+// returns that list.
 func (o *outbox[T]) update() Members {
 	members := o.cluster.Members()
 	o.mu.Lock()

@@ -7,11 +7,11 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file lets an outbox hand its items to the relays of a large cluster. It then sends directly only to the members
-// that the relays have not confirmed.
+// This file lets an outbox hand its items to the relays of a large cluster. It then sends directly
+// only to the members that the relays have not confirmed.
 
-// relayed is how far the relays have got with the items of an outbox. The mutex of the outbox guards it. Its
-// watermarks do not exceed the last item, and judged <= sent.
+// relayed is how far the relays have got with the items of an outbox. The mutex of the outbox
+// guards it. Its watermarks do not exceed the last item, and judged <= sent.
 type relayed struct {
 	view    *tree.View // The latest round used this view, which is nil in a small cluster.
 	sent    uint64     // The items up to this number are not to be handed to the relays.
@@ -32,15 +32,17 @@ type parcel struct {
 }
 
 const (
-	// These limit the data in flight through relays. Further items wait in the outbox, where later writes can replace them.
+	// These limit the data in flight through relays. Further items wait in the outbox, where later
+	// writes can replace them.
 	maxRelayedBytes, maxRelayedParcels = 4 << 20, 512
-	// firstCopies is how many members also get urgent items directly. The relays confirm only when all members have them.
+	// firstCopies is how many members also get urgent items directly. The relays confirm only when
+	// all members have them.
 	firstCopies = 2
 )
 
-// chooseWay decides how the new items travel in a large cluster. Under a light load we send a small batch to all members
-// ourselves, which saves the hops. It must include the items that the relays have not confirmed, because a cursor moves
-// only in order. The mutex is held.
+// chooseWay decides how the new items travel in a large cluster. Under a light load we send a small
+// batch to all members ourselves, which saves the hops. It must include the items that the relays
+// have not confirmed, because a cursor moves only in order. The mutex is held.
 func (o *outbox[T]) chooseWay() {
 	r := &o.relayed
 	switch hasNew := r.view != nil && r.sent != o.last(); {
@@ -52,8 +54,8 @@ func (o *outbox[T]) chooseWay() {
 	r.wanted = o.last()
 }
 
-// relayUnconfirmed lets the next parcel begin with the latest items that we have sent directly and that a member may
-// still lack, so that it does not overtake them (rule W11). The mutex is held.
+// relayUnconfirmed lets the next parcel begin with the latest items that we have sent directly and
+// that a member may still lack, so that it does not overtake them (rule W11). The mutex is held.
 func (o *outbox[T]) relayUnconfirmed() {
 	first, size := o.relayed.sent, uint64(0)
 	for first > max(o.slowest, o.dropped) && size <= smallBatch {
@@ -63,7 +65,8 @@ func (o *outbox[T]) relayUnconfirmed() {
 	o.relayed = relayed{view: o.relayed.view, sent: first, judged: first}
 }
 
-// spread hands the new items to the relays, as far as they have room, and reports whether there were any.
+// spread hands the new items to the relays, as far as they have room, and reports whether there
+// were any.
 func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
 	for ; view != nil && !o.cluster.Relay().IsOverloaded(); hasSent = true {
 		b := o.nextParcel()
@@ -92,7 +95,8 @@ func (o *outbox[T]) nextParcel() batch[T] {
 	return batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch}
 }
 
-// collect moves the cursors of the members that the relays have confirmed. The mutex is held here and in the methods below.
+// collect moves the cursors of the members that the relays have confirmed. The mutex is held here
+// and in the methods below.
 func (o *outbox[T]) collect() {
 	r := &o.relayed
 	for len(r.parcels) > 0 && r.parcels[0].IsDone() {
@@ -110,8 +114,9 @@ func (o *outbox[T]) collect() {
 	}
 }
 
-// withRelays returns how many items the relays are working on. These take far longer to confirm, so some are allowed
-// beyond the limit. Many more would overrun the queues of the receivers, which would then all have to be served directly.
+// withRelays returns how many items the relays are working on. These take far longer to confirm, so
+// some are allowed beyond the limit. Many more would overrun the queues of the receivers, which
+// would then all have to be served directly.
 func (o *outbox[T]) withRelays() int {
 	return min(int(max(o.relayed.sent, o.dropped)-max(o.relayed.judged, o.dropped)), 3*o.limit)
 }
@@ -127,7 +132,8 @@ func (o *outbox[T]) useView(view *tree.View) {
 // manyNewcomers is the least number of new members for which items are relayed a second time.
 const manyNewcomers = 16
 
-// rewind hands items to the relays again if many members have appeared since, as they do for a node that is joining.
+// rewind hands items to the relays again if many members have appeared since, as they do for a node
+// that is joining.
 func (o *outbox[T]) rewind() {
 	count, first := 0, o.last()
 	for _, c := range o.cursors {
@@ -147,7 +153,8 @@ func (o *outbox[T]) rewind() {
 	o.work.Notify()
 }
 
-// directGoal returns the number of the last item that a member must get from us and not from the relays (rule R8).
+// directGoal returns the number of the last item that a member must get from us and not from the
+// relays (rule R8).
 func (o *outbox[T]) directGoal(c *cursor) uint64 {
 	if o.relayed.view == nil || c.cannotRelay {
 		return o.last()
@@ -159,13 +166,14 @@ func (o *outbox[T]) directGoal(c *cursor) uint64 {
 	return goal
 }
 
-// mustRefuteFirst reports whether a member is a suspect in a large cluster. Such a member counts as silent without being called,
-// or all writers would call each member that dies.
+// mustRefuteFirst reports whether a member is a suspect in a large cluster. Such a member counts as
+// silent without being called, or all writers would call each member that dies.
 func (o *outbox[T]) mustRefuteFirst(c *cursor) bool {
 	return o.relayed.view != nil && !c.cannotRelay && c.member.State == swim.Suspect
 }
 
-// sendFirstCopies sends directly to some members nearby while somebody waits for the items to be safe.
+// sendFirstCopies sends directly to some members nearby while somebody waits for the items to be
+// safe.
 func (o *outbox[T]) sendFirstCopies() {
 	if o.relayed.view == nil || o.hurried <= o.safe {
 		return

@@ -13,7 +13,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A relayedPair is a pair that hands its broadcasts to a relay, which cannot reach the other member.
+// A relayedPair is a pair that hands its broadcasts to a relay, which cannot reach the other
+// member.
 type relayedPair struct {
 	*pair
 	relay *tree.Relay
@@ -77,7 +78,8 @@ func TestSuspectHoldsTheOutboxNoLongerThanASilentMember(t *testing.T) {
 	})
 }
 
-// Rule W9. Among many writers, a few small items are always with the relays, so those postpone no repair.
+// Rule W9. Among many writers, a few small items are always with the relays, so those postpone no
+// repair.
 func TestFullBatchWithTheRelaysIsABacklog(t *testing.T) {
 	for size, want := range map[int]bool{100: false, minBatch: true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -107,7 +109,8 @@ func TestItemWithTheRelaysIsSafeOnlyOnceAMemberHasIt(t *testing.T) {
 	})
 }
 
-// Rule R8. A burst begins with direct calls, so all members can lack its first items when the relays take the rest.
+// Rule R8. A burst begins with direct calls, so all members can lack its first items when the
+// relays take the rest.
 func TestMemberThatLagsGetsWritesFromTheRelaysButBroadcastsDirectly(t *testing.T) {
 	const items, direct = 100, 5
 	for isMap, want := range map[bool]int{true: direct, false: items} {

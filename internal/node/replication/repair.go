@@ -12,7 +12,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides when to compare whole stores (a repair): after joining, after being declared down, and when digests differ.
+// This file decides when to compare whole stores (a repair): after joining, after being declared
+// down, and when digests differ.
 
 // A digest is a checksum of another member's store.
 type digest struct {
@@ -47,10 +48,12 @@ func (m *Maps) CopyIfIdle(from swim.ID) {
 	}
 }
 
-// IsComplete reports whether we have the entries that the cluster had when we joined. It does not wait.
+// IsComplete reports whether we have the entries that the cluster had when we joined. It does not
+// wait.
 func (m *Maps) IsComplete() bool { return m.cfg.Joining.Standing().HasMaps() }
 
-// noteCopy reports a completed copy of the maps to the join state machine, unless that would block on the loop to no effect.
+// noteCopy reports a completed copy of the maps to the join state machine, unless that would block
+// on the loop to no effect.
 func (m *Maps) noteCopy(c joining.Copy) {
 	if s := m.cfg.Joining.Standing(); !s.HasMembers() || s.WasAlone || s.IsRefreshing {
 		m.cfg.Joining.NoteCopy(c)
@@ -64,11 +67,13 @@ func (m *Maps) Heard(from swim.ID) {
 	}
 }
 
-// maxCatchUps is how many members are tried after we were declared down. After that, digests find the difference.
+// maxCatchUps is how many members are tried after we were declared down. After that, digests find
+// the difference.
 const maxCatchUps = 3
 
-// NoteDeclaredDown notes that a member has told us that we were declared down, so writers have left us out. Digests
-// would show that late: they come with the answers to our probes, which are rare after an outage. It does not wait.
+// NoteDeclaredDown notes that a member has told us that we were declared down, so writers have left
+// us out. Digests would show that late: they come with the answers to our probes, which are rare
+// after an outage. It does not wait.
 func (m *Maps) NoteDeclaredDown(from swim.ID) {
 	m.catchUps.Store(maxCatchUps)
 	m.offerCatchUp(from)
@@ -117,17 +122,19 @@ func (m *Maps) Run(ctx context.Context) {
 	}
 }
 
-// Writes that are still on their way postpone a repair by between fluxPeriods and twice as many periods.
+// Writes that are still on their way postpone a repair by between fluxPeriods and twice as many
+// periods.
 const fluxPeriods = 30
 
 // crashPeriods is for how many periods after a crash repairs are as frequent as in a small cluster.
 const crashPeriods = 60
 
-// NoteCrash notes that a member has ended without leaving, so that only a few may have its last writes. It does not wait.
+// NoteCrash notes that a member has ended without leaving, so that only a few may have its last
+// writes. It does not wait.
 func (m *Maps) NoteCrash() { m.crashedAt.Store(new(time.Now())) }
 
-// isInFlux reports whether writes that are on their way explain why a digest differs from ours. Among many writers that is
-// always so, and repairs are rare unless a member has crashed.
+// isInFlux reports whether writes that are on their way explain why a digest differs from ours.
+// Among many writers that is always so, and repairs are rare unless a member has crashed.
 func (m *Maps) isInFlux(d digest) bool {
 	ours, crashedAt := m.Status(), m.crashedAt.Load()
 	switch {
@@ -146,7 +153,8 @@ func (m *Maps) isInFlux(d digest) bool {
 	return m.postponeRepair()
 }
 
-// postponeRepair reports whether a repair may still wait for writes in flight. The wait is limited, as writes may never stop.
+// postponeRepair reports whether a repair may still wait for writes in flight. The wait is limited,
+// as writes may never stop.
 func (m *Maps) postponeRepair() bool {
 	if m.nextRepair.IsZero() {
 		m.nextRepair = time.Now().Add(fluxPeriods*m.cfg.Period + rand.N(fluxPeriods*m.cfg.Period))
@@ -174,7 +182,8 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	if isComplete && !differs && !m.cfg.Joining.Standing().IsRefreshing {
 		return
 	}
-	// Entries would travel twice while the member is still copying, or while writes between us are on their way.
+	// Entries would travel twice while the member is still copying, or while writes between us are
+	// on their way.
 	var isDeclined bool
 	_, err := m.runRepair(ctx, m.store.NewRepair(), d.from, func(flags byte) bool {
 		hasBacklog := flags&flagSending != 0 || m.out.isBehind(d.from)
@@ -212,8 +221,8 @@ func (m *Maps) complete(ctx context.Context) {
 	}
 }
 
-// copyFrom gets all entries of a member of any version, and returns its flags. Once we have the maps, it leaves the
-// exchange to a member that is still copying (rule W9).
+// copyFrom gets all entries of a member of any version, and returns its flags. Once we have the
+// maps, it leaves the exchange to a member that is still copying (rule W9).
 func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error) {
 	flags, err = m.repair(ctx, id, m.IsComplete())
 	switch {
@@ -227,13 +236,15 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error)
 	return flags, err
 }
 
-// repair synchronises our store with a member's, and returns the combined flags of its answers. If unlessJoining is set and the
-// member is still copying the maps, repair stops early, because the entries would otherwise be sent twice.
+// repair synchronises our store with a member's, and returns the combined flags of its answers. If
+// unlessJoining is set and the member is still copying the maps, repair stops early, because the
+// entries would otherwise be sent twice.
 func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (all byte, err error) {
 	return m.runRepair(ctx, m.store.NewRepair(), with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
 }
 
-// runRepair carries out a repair with a member. It stops early if goesOn returns false for the flags of an answer.
+// runRepair carries out a repair with a member. It stops early if goesOn returns false for the
+// flags of an answer.
 func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
@@ -275,9 +286,10 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 	return all, nil
 }
 
-// Above fastRate bytes a second, a repair asks for large answers. On a slower link they would take too long to arrive, and the
-// round trips hardly matter.
+// Above fastRate bytes a second, a repair asks for large answers. On a slower link they would take
+// too long to arrive, and the round trips hardly matter.
 const fastRate = 200 << 10
 
-// longestRepair limits a repair, in round trips, so that a slow member makes way for another. Received entries stay.
+// longestRepair limits a repair, in round trips, so that a slow member makes way for another.
+// Received entries stay.
 const longestRepair = 120

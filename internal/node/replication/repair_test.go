@@ -23,7 +23,8 @@ func TestBacklogPostponesARepairOnlyForAWhile(t *testing.T) {
 	})
 }
 
-// Rule W9. A full link lengthens the estimate of the round trip, which must not make a late write look punctual.
+// Rule W9. A full link lengthens the estimate of the round trip, which must not make a late write
+// look punctual.
 func TestWriteOnAFullLinkIsNotSentAgainByARepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil)

@@ -1,11 +1,12 @@
-// Package replication brings the writes and broadcasts of a member to all others, and knows when they have
-// arrived.
+// Package replication brings the writes and broadcasts of a member to all others, and knows when
+// they have arrived.
 //
-// In a large cluster under load, the relays of package tree carry the data. Otherwise, and for the members that they miss,
-// the writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
-// could not do that: it carries a few packets a second, and nobody learns what it has lost. It is used
-// only for members of release 0.2. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
-// of the protocol, so that none of the three waits for another. docs/internals/replication.md has the rules.
+// In a large cluster under load, the relays of package tree carry the data. Otherwise, and for the
+// members that they miss, the writer sends to each member itself, in batches, and repeats a batch
+// until it is confirmed. Gossip could not do that: it carries a few packets a second, and nobody
+// learns what it has lost. It is used only for members of release 0.2. [Maps] and [Broadcasts] have
+// an outbox each, and run beside the goroutine of the protocol, so that none of the three waits for
+// another. docs/internals/replication.md has the rules.
 package replication
 
 import (
@@ -19,23 +20,26 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Cluster is what the package needs of a node. Its methods are called concurrently. A method that may wait for the protocol's
-// goroutine is never called with a lock that this goroutine takes.
+// A Cluster is what the package needs of a node. Its methods are called concurrently. A method that
+// may wait for the protocol's goroutine is never called with a lock that this goroutine takes.
 type Cluster interface {
 	// Members returns the other members, including those that are down or have left.
 	Members() Members
-	// Call sends a request to a member, and returns the result of that member's [Answer]. The errors come from package rpc.
+	// Call sends a request to a member, and returns the result of that member's [Answer]. The
+	// errors come from package rpc.
 	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
 	// Tree returns the view for the relay, or nil if the cluster is too small to need it.
 	Tree() *tree.View
 	// Relay returns the relay of the node. It does not wait.
 	Relay() *tree.Relay
-	// ChooseDirect reports whether a large cluster is to get a small batch from us instead of from the relays, and
-	// counts the batch if so. It does not wait.
+	// ChooseDirect reports whether a large cluster is to get a small batch from us instead of from
+	// the relays, and counts the batch if so. It does not wait.
 	ChooseDirect(*tree.View) bool
-	// Pipelines reports whether a member is known to take broadcasts ahead of a confirmation. It does not wait.
+	// Pipelines reports whether a member is known to take broadcasts ahead of a confirmation. It
+	// does not wait.
 	Pipelines(swim.ID) bool
-	// CannotRelay reports whether a member is known to be of a release without relays. It does not wait.
+	// CannotRelay reports whether a member is known to be of a release without relays. It does not
+	// wait.
 	CannotRelay(swim.ID) bool
 	// Window returns how many bytes the node may have in flight. It does not wait.
 	Window() int
@@ -45,11 +49,13 @@ type Cluster interface {
 	LastArrival() time.Time
 	// AppendNewcomers appends the members that have just become active here. It does not wait.
 	AppendNewcomers([]byte) []byte
-	// KnowsNewcomers reports whether we know all members in a list from another member's AppendNewcomers.
+	// KnowsNewcomers reports whether we know all members in a list from another member's
+	// AppendNewcomers.
 	KnowsNewcomers([]byte) bool
 	// Refusal returns an error once the node leaves or is closed. It does not wait.
 	Refusal() error
-	// Go starts a goroutine, unless the node has ended. The context ends with the node. It does not wait.
+	// Go starts a goroutine, unless the node has ended. The context ends with the node. It does not
+	// wait.
 	Go(func(context.Context))
 
 	// The rest is for members of release 0.2.
@@ -94,7 +100,8 @@ func (all Members) anyDown() bool {
 	return false
 }
 
-// The first byte of a request selects its handler. The value after the last one here is taken by package absence.
+// The first byte of a request selects its handler. The value after the last one here is taken by
+// package absence.
 const (
 	forMaps byte = iota + 1
 	forBroadcasts
@@ -132,7 +139,8 @@ func hasItems(question []byte) bool {
 	return len(question) > 0 && (question[0] == forBroadcasts || question[0] == forBroadcastsAhead)
 }
 
-// Take applies a relayed batch of writes or broadcasts, and reports whether to confirm it. parcel is never empty.
+// Take applies a relayed batch of writes or broadcasts, and reports whether to confirm it. parcel
+// is never empty.
 func Take(m *Maps, b *Broadcasts, self swim.ID, parcel []byte) bool {
 	return (parcel[0] == forMaps && m.takeParcel(parcel[1:])) || (parcel[0] == forBroadcasts && b.takeParcel(self, parcel[1:]))
 }
@@ -152,7 +160,8 @@ func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) error {
 	return context.Cause(ctx)
 }
 
-// A chanMutex is a lock whose holder may wait. Unlike with a sync.Mutex, virtual time passes meanwhile under testing/synctest.
+// A chanMutex is a lock whose holder may wait. Unlike with a sync.Mutex, virtual time passes
+// meanwhile under testing/synctest.
 type chanMutex chan struct{}
 
 func newChanMutex() chanMutex { return make(chanMutex, 1) }

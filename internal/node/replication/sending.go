@@ -10,8 +10,9 @@ import (
 
 // This file sends the items of an outbox directly to one member, and takes its confirmations.
 
-// A sending tracks the goroutines that send to one member. Each goroutine is responsible for the items that were added since its
-// predecessor started, and they end in that order. The mutex of the outbox guards it.
+// A sending tracks the goroutines that send to one member. Each goroutine is responsible for the
+// items that were added since its predecessor started, and they end in that order. The mutex of the
+// outbox guards it.
 type sending struct {
 	ctx    context.Context
 	cancel func()
@@ -26,9 +27,9 @@ func (o *outbox[T]) start(c *cursor, goal uint64) {
 	o.launch(c, goal, func(context.Context, swim.ID) {})
 }
 
-// maySendAhead reports whether a member is to get new items although it has not confirmed the earlier ones. Waiting would
-// cost up to a round trip. That is worth a further packet, unless the confirmation is late: a slow member must not cause
-// more work. The mutex is held.
+// maySendAhead reports whether a member is to get new items although it has not confirmed the
+// earlier ones. Waiting would cost up to a round trip. That is worth a further packet, unless the
+// confirmation is late: a slow member must not cause more work. The mutex is held.
 func (o *outbox[T]) maySendAhead(c *cursor) bool {
 	isForRelays := o.relayed.view != nil && o.relayed.judged < o.last()
 	if isForRelays || c.sending.goal == o.last() || !o.isSmallAfter(o.aheadStart(c)) || c.taken < o.dropped || c.isSilent() {
@@ -37,7 +38,8 @@ func (o *outbox[T]) maySendAhead(c *cursor) bool {
 	return time.Since(o.items[c.taken-o.dropped].added) < o.cluster.RetryAfter(c.member.ID)
 }
 
-// aheadStart returns the number of the item that precedes a pipelined batch (rule W11). The mutex is held.
+// aheadStart returns the number of the item that precedes a pipelined batch (rule W11). The mutex
+// is held.
 func (o *outbox[T]) aheadStart(c *cursor) uint64 {
 	if o.isTakenAnyTime {
 		return c.taken
@@ -45,8 +47,8 @@ func (o *outbox[T]) aheadStart(c *cursor) uint64 {
 	return c.sending.goal
 }
 
-// startAhead sends new items to a member whose earlier items are still on their way. It tries once without waiting, but takes the
-// confirmations in order. The mutex is held.
+// startAhead sends new items to a member whose earlier items are still on their way. It tries once
+// without waiting, but takes the confirmations in order. The mutex is held.
 func (o *outbox[T]) startAhead(c *cursor) {
 	after := o.aheadStart(c)
 	b := batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch, isAhead: true}
@@ -62,7 +64,8 @@ func (o *outbox[T]) startAhead(c *cursor) {
 	})
 }
 
-// launch starts a goroutine that calls first, and then sends the items that the member lacks up to goal. The mutex is held.
+// launch starts a goroutine that calls first, and then sends the items that the member lacks up to
+// goal. The mutex is held.
 func (o *outbox[T]) launch(c *cursor, goal uint64, first func(context.Context, swim.ID)) {
 	s, to := c.sending, c.member.ID
 	done := make(chan struct{})
@@ -76,7 +79,8 @@ func (o *outbox[T]) launch(c *cursor, goal uint64, first func(context.Context, s
 	})
 }
 
-// sendUpTo sends batches to a member until it has confirmed item goal, or the context ends (rule W1).
+// sendUpTo sends batches to a member until it has confirmed item goal, or the context ends
+// (rule W1).
 func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal uint64) {
 	for delay := time.Duration(0); sleep(ctx, delay, nil) == nil; {
 		b := o.batchFor(c)
@@ -96,7 +100,8 @@ func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal ui
 	}
 }
 
-// stop cleans up after the goroutine that owns done. After the last goroutine, sending to the member can start again.
+// stop cleans up after the goroutine that owns done. After the last goroutine, sending to the
+// member can start again.
 func (o *outbox[T]) stop(c *cursor, done chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -112,7 +117,8 @@ func (o *outbox[T]) stop(c *cursor, done chan struct{}) {
 	}
 }
 
-// resign gives up a member's priority for the first copy of items, if it has that priority. The mutex is held.
+// resign gives up a member's priority for the first copy of items, if it has that priority. The
+// mutex is held.
 func (o *outbox[T]) resign(c *cursor) {
 	if o.pioneer == c {
 		o.pioneer = nil
@@ -124,7 +130,8 @@ func (o *outbox[T]) batchFor(c *cursor) batch[T] {
 	defer o.mu.Unlock()
 	after := max(c.taken, o.dropped)
 	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
-	// The prioritised member stays so if another is merely faster. Otherwise two members would take turns, and starve the rest.
+	// The prioritised member stays so if another is merely faster. Otherwise two members would take
+	// turns, and starve the rest.
 	isVacant := o.pioneer == nil || o.pioneer.sending.goal <= o.safe
 	if isVacant && c.taken >= o.safe && c.taken < o.last() && !c.isSilent() {
 		o.pioneer = c
@@ -156,7 +163,8 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 	o.progress.Notify()
 }
 
-// noteKept marks the items that a member has taken as safe, unless it lacks an earlier unsafe item (rule W5). The mutex is held.
+// noteKept marks the items that a member has taken as safe, unless it lacks an earlier unsafe item
+// (rule W5). The mutex is held.
 func (o *outbox[T]) noteKept(c *cursor, isPartial bool) {
 	if c.from <= o.safe && !isPartial {
 		o.safe = max(o.safe, c.taken)

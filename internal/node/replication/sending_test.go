@@ -6,8 +6,9 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// Two members whose batches overlap overtake each other with every confirmation. If both got priority for that, they would
-// take turns on a narrow link, and the others would get nothing until the backlog is gone.
+// Two members whose batches overlap overtake each other with every confirmation. If both got
+// priority for that, they would take turns on a narrow link, and the others would get nothing until
+// the backlog is gone.
 func TestOnlyOneMemberGetsTheFirstCopyOfABacklog(t *testing.T) {
 	o, a, b := outboxWithBacklog(t, 100)
 	toA, toB := o.batchFor(a), o.batchFor(b)
@@ -25,7 +26,8 @@ func TestStalledFirstCopyDoesNotKeepPriorityFromLaterItems(t *testing.T) {
 	assert.Equal(t, "the priority of the member that answers", o.batchFor(b).isFirstCopy, true)
 }
 
-// outboxWithBacklog returns an outbox that has begun to send some items to two members. It has no goroutines.
+// outboxWithBacklog returns an outbox that has begun to send some items to two members. It has no
+// goroutines.
 func outboxWithBacklog(t *testing.T, items int) (o *outbox[int], a, b *cursor) {
 	s := newScript(t)
 	s.changeMember("a", "alive")

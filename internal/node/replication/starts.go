@@ -11,8 +11,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// starts knows when the processes of other members started, by our own clock. It asks each how long it has
-// run, so no wall clock is involved. The result is too early by at most the time that the question took.
+// starts knows when the processes of other members started, by our own clock. It asks each how long
+// it has run, so no wall clock is involved. The result is too early by at most the time that the
+// question took.
 type starts struct {
 	cluster Cluster
 	quick   time.Duration // A question that takes longer is repeated, unless the path explains the delay.
@@ -25,9 +26,11 @@ type starts struct {
 const (
 	// uptimeTries is how often a member is asked if no answer is quick.
 	uptimeTries = 3
-	// The first call is repeated if it takes longer than precise, because it also has to find a way to the member.
+	// The first call is repeated if it takes longer than precise, because it also has to find a way
+	// to the member.
 	precise = 10 * time.Millisecond
-	// longestPath caps the delay attributed to network latency, because packet loss inflates the round-trip estimate.
+	// longestPath caps the delay attributed to network latency, because packet loss inflates the
+	// round-trip estimate.
 	longestPath = time.Second
 )
 

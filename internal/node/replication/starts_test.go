@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A lossyPath delays each question about a member's uptime in turn, and has a round-trip estimate that loss has inflated.
+// A lossyPath delays each question about a member's uptime in turn, and has a round-trip estimate
+// that loss has inflated.
 type lossyPath struct {
 	Cluster
 	started time.Time

@@ -31,8 +31,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestOutboxTranscripts runs the files in testdata/outbox on an outbox with room for four items, which keeps each for two
-// seconds. The commands are:
+// TestOutboxTranscripts runs the files in testdata/outbox on an outbox with room for four items,
+// which keeps each for two seconds. The commands are:
 //
 //	a alive|down|left   set the state of the member with that letter
 //	a restarts          give it a new identity
@@ -135,7 +135,8 @@ func (s *script) do(command, argument string) (results []string) {
 	return nil
 }
 
-// addItems adds all items before the outbox looks at any, so that its batches do not depend on the scheduler.
+// addItems adds all items before the outbox looks at any, so that its batches do not depend on the
+// scheduler.
 func (s *script) addItems(command, argument string) (results []string) {
 	count, err := strconv.Atoi(argument)
 	assert.Must(s.t, err)
@@ -170,7 +171,8 @@ func (s *script) changeMember(letter, change string) {
 	s.members[id.Addr()] = swim.Member[swim.ID]{ID: id, State: state}
 }
 
-// report returns the calls since the last report, with one line for repetitions, and the state of the outbox.
+// report returns the calls since the last report, with one line for repetitions, and the state of
+// the outbox.
 func (s *script) report() (lines []string) {
 	status := s.out.status()
 	s.out.mu.Lock()

@@ -16,7 +16,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file checks whether it is a problem that this node stores merged values for a map whose merge function it lacks.
+// This file checks whether it is a problem that this node stores merged values for a map whose
+// merge function it lacks.
 
 // unmerged holds the state of the check for merged values whose function we lack.
 type unmerged struct {
@@ -27,7 +28,8 @@ type unmerged struct {
 	dispute dispute
 }
 
-// A dispute is a merged value that still differs from another member's value after synchronising with that member.
+// A dispute is a merged value that still differs from another member's value after synchronising
+// with that member.
 type dispute struct {
 	value       *replica.Entry // The value is nil if there is no dispute.
 	with        swim.ID
@@ -35,7 +37,8 @@ type dispute struct {
 }
 
 const (
-	// disputePeriods is how many periods a dispute lasts before it is reported. A member with the merge function ends it at once.
+	// disputePeriods is how many periods a dispute lasts before it is reported. A member with the
+	// merge function ends it at once.
 	disputePeriods = 5
 	// maxAsked is how many members one check asks for their functions.
 	maxAsked = 4
@@ -67,8 +70,9 @@ func (u *unmerged) refer(to swim.ID) {
 	u.dispute.with = to
 }
 
-// Unmerged returns a problem description if we lack the merge function of a map, and our copy of it is the only one or keeps
-// differing. It does not wait: it begins the next check, and returns the result of the last one.
+// Unmerged returns a problem description if we lack the merge function of a map, and our copy of it
+// is the only one or keeps differing. It does not wait: it begins the next check, and returns the
+// result of the last one.
 func (m *Maps) Unmerged() string {
 	u := &m.unmerged
 	isNeeded := m.Status().hasUnmerged && m.cfg.Joining.Standing().HasMembers() && m.cluster.Refusal() == nil
@@ -90,7 +94,8 @@ func (m *Maps) Unmerged() string {
 	return u.harm
 }
 
-// checkUnmerged describes the problem, if there is any. A member that has not answered yet neither begins nor ends a problem.
+// checkUnmerged describes the problem, if there is any. A member that has not answered yet neither
+// begins nor ends a problem.
 func (m *Maps) checkUnmerged(ctx context.Context) (harm string) {
 	var writers map[string]uint64
 	m.With(func(s *replica.Store) { writers = s.Unmerged() })
@@ -123,7 +128,8 @@ func (m *Maps) isLasting(d dispute) bool {
 	return d.value != nil && d.last.Sub(d.first) >= disputePeriods*m.cfg.Period
 }
 
-// reviewDispute ends a dispute that is over, or in which only the other copy is wrong. It returns false if answers are missing.
+// reviewDispute ends a dispute that is over, or in which only the other copy is wrong. It returns
+// false if answers are missing.
 func (m *Maps) reviewDispute(ctx context.Context, members Members, d dispute) (isCertain bool) {
 	writer := d.value.Written.Writer
 	// A member that names the function also counts revisions, so repairs give us its value.
@@ -154,8 +160,9 @@ func (m *Maps) reviewDispute(ctx context.Context, members Members, d dispute) (i
 	return isCertain
 }
 
-// findFunction reports whether the functions of an active member match, and whether enough members have answered to
-// tell. It asks a few more, beginning with a writer of the map, who usually is the only one that has to be asked.
+// findFunction reports whether the functions of an active member match, and whether enough members
+// have answered to tell. It asks a few more, beginning with a writer of the map, who usually is the
+// only one that has to be asked.
 func (m *Maps) findFunction(ctx context.Context, members Members, writer uint64, matches func(functionList) bool) (isFound, isCertain bool) {
 	var unknown []swim.ID
 	for _, id := range members.Active() {

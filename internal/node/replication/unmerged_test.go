@@ -57,7 +57,8 @@ func (s *mixedStar) write(value string) {
 	_, _ = s.ours.repair(s.t.Context(), s.program, false)
 }
 
-// watch returns in how many of 20 periods there is a problem, while we repair with the active members now and then.
+// watch returns in how many of 20 periods there is a problem, while we repair with the active
+// members now and then.
 func (s *mixedStar) watch() (periods int) {
 	for i := range 20 {
 		if i%3 == 2 {

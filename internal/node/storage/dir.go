@@ -61,7 +61,8 @@ type Config struct {
 	Hooks       testhook.Hooks // Hooks provides the clock and the disk.
 }
 
-// Open locks the data directory, and returns it with its saved state, if any. If cfg.Path is empty, both are nil.
+// Open locks the data directory, and returns it with its saved state, if any. If cfg.Path is empty,
+// both are nil.
 func Open(cfg Config) (*Dir, *statefile.State, error) {
 	ours, log := cfg.Credentials, cfg.Env.Log()
 	if cfg.Path == "" {
@@ -92,7 +93,8 @@ type Records interface {
 	State() iter.Seq[swim.Update[swim.ID]]
 }
 
-// Connect loads the saved maps into store. From then on, the directory persists the maps, member records and metadata.
+// Connect loads the saved maps into store. From then on, the directory persists the maps, member
+// records and metadata.
 func (s *Dir) Connect(core Records, store *replica.Store, names func() []byte) (err error) {
 	if s == nil {
 		return nil
@@ -125,7 +127,8 @@ func (s *Dir) SyncMaps(ctx context.Context) error {
 	return unsavedError(s.maps.journal.Sync(ctx))
 }
 
-// SetAside saves the records of the maps in a file of their own, and returns its name. The directory must not be nil.
+// SetAside saves the records of the maps in a file of their own, and returns its name. The
+// directory must not be nil.
 func (s *Dir) SetAside(records iter.Seq[[]byte]) (string, error) {
 	return s.maps.journal.SetAside(records)
 }
@@ -160,7 +163,8 @@ func (s *Dir) Touch() {
 	}
 }
 
-// Hurry notes a change of the state that an operator has asked for, and that must not wait for the next regular write.
+// Hurry notes a change of the state that an operator has asked for, and that must not wait for the
+// next regular write.
 func (s *Dir) Hurry() {
 	if s != nil {
 		s.changed = true

@@ -15,10 +15,12 @@ import (
 
 const mapsFileName = "maps"
 
-// A mapsFile keeps the maps in the data directory. Unlike the state file, it does not depend on the encryption keys.
+// A mapsFile keeps the maps in the data directory. Unlike the state file, it does not depend on the
+// encryption keys.
 type mapsFile struct {
 	journal *journal.Journal
-	// Release 0.2 kept the maps in the state file. earlier stays there until the journal has saved the imported records.
+	// Release 0.2 kept the maps in the state file. earlier stays there until the journal has saved
+	// the imported records.
 	earlier  []byte
 	imported uint64
 
@@ -26,12 +28,14 @@ type mapsFile struct {
 	finish func() error
 }
 
-// InspectMaps returns why a node of the given cluster would set the maps file in dir aside, or fail to start with it.
+// InspectMaps returns why a node of the given cluster would set the maps file in dir aside, or fail
+// to start with it.
 func InspectMaps(dir, cluster string) (reason string, err error) {
 	return journal.Inspect(filepath.Join(dir, mapsFileName), cluster)
 }
 
-// openMaps loads the saved maps into a store, together with any that release 0.2 kept in the state file.
+// openMaps loads the saved maps into a store, together with any that release 0.2 kept in the state
+// file.
 func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, error) {
 	now := cfg.Hooks.Now()
 	j, aside, err := journal.Open(journal.Config{
@@ -59,7 +63,8 @@ func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, erro
 	return f, nil
 }
 
-// start begins to write. The node does not track the goroutine, because Close must not wait for a disk that hangs.
+// start begins to write. The node does not track the goroutine, because Close must not wait for a
+// disk that hangs.
 func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
 	stop, done := make(chan struct{}), make(chan error, 1)
 	used := maps.Status()

@@ -1,5 +1,5 @@
-// Package testhook lets a test give a node a wrong clock and a failing disk, and look inside it, through the context of
-// Start. Only Checked is called on the loop.
+// Package testhook lets a test give a node a wrong clock and a failing disk, and look inside it,
+// through the context of Start. Only Checked is called on the loop.
 package testhook
 
 import (
@@ -9,17 +9,20 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
-// Hooks let a test replace a node's wall clock and disk, and inspect its internals. The functions are called concurrently.
+// Hooks let a test replace a node's wall clock and disk, and inspect its internals. The functions
+// are called concurrently.
 type Hooks struct {
 	// Now returns the time for generations and for the stamps of entries.
 	Now func() time.Time
-	// Write is called before size bytes are written to the data directory. It returns how many bytes to write, and an error if
-	// the write should then fail. It may block.
+	// Write is called before size bytes are written to the data directory. It returns how many
+	// bytes to write, and an error if the write should then fail. It may block.
 	Write func(size int) (int, error)
-	// Interfaces returns the network interfaces of the machine. If it is nil, the real ones are used.
+	// Interfaces returns the network interfaces of the machine. If it is nil, the real ones are
+	// used.
 	Interfaces func() ([]localaddr.Interface, error)
 
-	// NarrowTree enables relaying in clusters as small as three members, and makes the relay tree binary.
+	// NarrowTree enables relaying in clusters as small as three members, and makes the relay tree
+	// binary.
 	NarrowTree bool
 
 	// Built is given the parts of the node before it starts, for tests that look inside.

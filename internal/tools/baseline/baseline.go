@@ -1,5 +1,5 @@
-// Package baseline extracts an earlier release from the git history, so that a benchmark can build the same measuring
-// code against it and against the working tree. It needs git and tar.
+// Package baseline extracts an earlier release from the git history, so that a benchmark can build
+// the same measuring code against it and against the working tree. It needs git and tar.
 package baseline
 
 import (
@@ -15,8 +15,9 @@ type Tree struct {
 	Dir  string
 }
 
-// Trees returns the chosen release, which it extracts below dir, and the working tree. An empty choice means the latest
-// release. The listed packages of the working tree replace those of the release.
+// Trees returns the chosen release, which it extracts below dir, and the working tree. An empty
+// choice means the latest release. The listed packages of the working tree replace those of the
+// release.
 func Trees(ctx context.Context, dir, choice string, packages ...string) (release, current Tree, err error) {
 	top, err := Output(ctx, Command(ctx, ".", "git", "rev-parse", "--show-toplevel"))
 	if err != nil {
@@ -40,10 +41,11 @@ func Trees(ctx context.Context, dir, choice string, packages ...string) (release
 	return release, current, err
 }
 
-// Build compiles a package of the tree into a binary. The verb is the go command's, such as "build" or "test -c".
+// Build compiles a package of the tree into a binary. The verb is the go command's, such as "build"
+// or "test -c".
 //
-// With -trimpath the build cache works although the release is in another directory each time, and with GOTMPDIR an
-// interrupted build leaves nothing behind.
+// With -trimpath the build cache works although the release is in another directory each time, and
+// with GOTMPDIR an interrupted build leaves nothing behind.
 func (t Tree) Build(ctx context.Context, path, binary string, verb ...string) error {
 	cmd := Command(ctx, t.Dir, "go", append(verb, "-trimpath", "-buildvcs=false", "-o", binary, "./"+path)...)
 	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GOTMPDIR="+filepath.Dir(binary))

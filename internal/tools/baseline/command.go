@@ -17,8 +17,8 @@ func Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Output runs a command and returns its trimmed output. If the command fails because its context has
-// ended, the error is the cause of that.
+// Output runs a command and returns its trimmed output. If the command fails because its context
+// has ended, the error is the cause of that.
 func Output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr

@@ -8,9 +8,10 @@
 //
 // With -only callers it measures just the rows of the HTTP client, which takes seconds.
 //
-// Both sides run the tests in the directory probe, in virtual time, so the figures do not depend on the machine.
-// Uncommitted changes count. The command needs git, tar and the history of the repository. The exit status is 1 if the
-// working tree exceeds a bound, or is clearly worse than the release.
+// Both sides run the tests in the directory probe, in virtual time, so the figures do not depend on
+// the machine. Uncommitted changes count. The command needs git, tar and the history of the
+// repository. The exit status is 1 if the working tree exceeds a bound, or is clearly worse than
+// the release.
 package main
 
 import (
@@ -104,7 +105,8 @@ func buildTags(tree baseline.Tree) string {
 	return ""
 }
 
-// measure builds and runs the probe of a tree. After an error it still returns the figures that it has.
+// measure builds and runs the probe of a tree. After an error it still returns the figures that it
+// has.
 func measure(ctx context.Context, tree baseline.Tree, binary, only string) (figures []figure, err error) {
 	err = tree.Build(ctx, probeDir, binary, "test", "-c", "-vet=off", "-tags="+buildTags(tree))
 	if err != nil {

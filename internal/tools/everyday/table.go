@@ -115,7 +115,8 @@ func formatNumber(x float64) string {
 	return strconv.FormatFloat(x, 'f', 0, 64)
 }
 
-// distinct returns the values of a property of some figures, in the order in which they first appear.
+// distinct returns the values of a property of some figures, in the order in which they first
+// appear.
 func distinct(figures []figure, property func(figure) string) (values []string) {
 	for _, f := range figures {
 		if !slices.Contains(values, property(f)) {

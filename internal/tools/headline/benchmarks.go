@@ -36,7 +36,8 @@ var joinMetrics = []metric{
 	{"deaths", "members declared down", ""},
 }
 
-// benchmarks run in this order. The slowest is last, so that the total time limit cuts it short first.
+// benchmarks run in this order. The slowest is last, so that the total time limit cuts it short
+// first.
 var benchmarks = []benchmark{
 	{
 		name: "request", scenario: "request", members: 2, tinyMembers: 2,
@@ -85,7 +86,8 @@ func benchmarkNames(withExtras bool) string {
 	return strings.Join(names, ",")
 }
 
-// selectBenchmarks returns the benchmarks of a list of names. A limit other than zero replaces theirs.
+// selectBenchmarks returns the benchmarks of a list of names. A limit other than zero replaces
+// theirs.
 func selectBenchmarks(list string, tiny bool, limit time.Duration) ([]benchmark, error) {
 	names := strings.Split(list, ",")
 	for _, name := range names {

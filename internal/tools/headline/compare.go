@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// compare runs the benchmarks on both sides, and returns a row for each metric. After a failure it goes
-// on with the next benchmark. The rows have all complete rounds, also if there is an error.
+// compare runs the benchmarks on both sides, and returns a row for each metric. After a failure it
+// goes on with the next benchmark. The rows have all complete rounds, also if there is an error.
 func compare(ctx context.Context, opts options, release, current probe, progress io.Writer) ([]row, error) {
 	var rows []row
 	var errs []error
@@ -25,8 +25,9 @@ func compare(ctx context.Context, opts options, release, current probe, progress
 	return rows, errors.Join(errs...)
 }
 
-// runRounds runs a benchmark on both probes in turn, and returns the results of the complete rounds.
-// The probe that goes first changes with each round, so that a drift of the machine affects both.
+// runRounds runs a benchmark on both probes in turn, and returns the results of the complete
+// rounds. The probe that goes first changes with each round, so that a drift of the machine affects
+// both.
 func runRounds(ctx context.Context, b benchmark, rounds int, probes [2]probe, progress io.Writer) ([][2]result, error) {
 	var results [][2]result
 	for round := range rounds {

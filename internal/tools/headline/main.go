@@ -1,17 +1,18 @@
-// Headline runs the headline benchmarks on the working tree and on a release in turn, and prints the
-// medians of both, their ranges and their ratios. The benchmarks are a mass join, the cost of an idle
-// member, the detection of a killed process, and the round trip of a request.
+// Headline runs the headline benchmarks on the working tree and on a release in turn, and prints
+// the medians of both, their ranges and their ratios. The benchmarks are a mass join, the cost of
+// an idle member, the detection of a killed process, and the round trip of a request.
 //
 // Usage, on a machine that does nothing else:
 //
 //	go run ./internal/tools/headline [-release REVISION] [-rounds N] [-bench NAMES] [-limit DURATION] [-tiny]
 //
-// Both sides run the same measuring code: the program in the directory probe, built once against each
-// tree. Uncommitted changes count. The command needs a Unix system, git, tar and the history of the
-// repository. It uses only loopback, and does not need root.
+// Both sides run the same measuring code: the program in the directory probe, built once against
+// each tree. Uncommitted changes count. The command needs a Unix system, git, tar and the history
+// of the repository. It uses only loopback, and does not need root.
 //
-// It takes about ten minutes on two cores. After 14 minutes it stops and prints what it has measured.
-// The exit status is 1 if a benchmark failed or was cut short. It does not depend on the ratios.
+// It takes about ten minutes on two cores. After 14 minutes it stops and prints what it has
+// measured. The exit status is 1 if a benchmark failed or was cut short. It does not depend on the
+// ratios.
 package main
 
 import (

@@ -31,7 +31,8 @@ func summarize(samples []sample) summary {
 	return summary{median: between(last/2, (last+1)/2), min: between(0, 0), max: between(last, last)}
 }
 
-// compareSamples orders samples by value, and a lower bound after an exact sample of the same value.
+// compareSamples orders samples by value, and a lower bound after an exact sample of the same
+// value.
 func compareSamples(a, b sample) int {
 	switch {
 	case a.Value != b.Value || a.LowerBound == b.LowerBound:

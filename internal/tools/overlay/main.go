@@ -1,6 +1,6 @@
-// Command overlay writes the files that plant all bugs of package mutate, and prints the argument for
-// "go build -overlay". Its arguments are the directory of the root module, one for the files, and
-// optionally another list than bugs.txt.
+// Command overlay writes the files that plant all bugs of package mutate, and prints the argument
+// for "go build -overlay". Its arguments are the directory of the root module, one for the files,
+// and optionally another list than bugs.txt.
 package main
 
 import (

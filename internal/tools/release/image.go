@@ -13,8 +13,9 @@ import (
 	"time"
 )
 
-// This file builds the image of deploy/Dockerfile around a finished program, so it needs neither a container engine
-// nor root. The archive is an OCI image layout that also has the manifest of 'docker save'.
+// This file builds the image of deploy/Dockerfile around a finished program, so it needs neither a
+// container engine nor root. The archive is an OCI image layout that also has the manifest of
+// 'docker save'.
 
 const user = 65532
 
@@ -84,7 +85,8 @@ const (
 	layerType    = "application/vnd.oci.image.layer.v1.tar"
 )
 
-// writeImage writes the image selkie:VERSION, without the v. files has the program and the licenses.
+// writeImage writes the image selkie:VERSION, without the v. files has the program and the
+// licenses.
 func writeImage(out io.Writer, files fs.FS, version, arch string, created time.Time) error {
 	content, err := imageLayer(files, created)
 	if err != nil {
@@ -131,7 +133,8 @@ func imageLayer(files fs.FS, created time.Time) ([]byte, error) {
 	return layer.Bytes(), err
 }
 
-// An archive writes a tar file whose entries all have the same time. Its errors are returned by close.
+// An archive writes a tar file whose entries all have the same time. Its errors are returned by
+// close.
 type archive struct {
 	w    *tar.Writer
 	time time.Time

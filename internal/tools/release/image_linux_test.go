@@ -41,7 +41,8 @@ func unpack(t *testing.T, file []byte) (map[string][]byte, map[string]*tar.Heade
 	}
 }
 
-// loadImage builds an image, and follows its index to the configuration and the layer as an engine does.
+// loadImage builds an image, and follows its index to the configuration and the layer as an engine
+// does.
 func loadImage(t *testing.T) (config imageConfig, layer []byte) {
 	t.Helper()
 	var out bytes.Buffer

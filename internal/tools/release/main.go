@@ -1,4 +1,5 @@
-// Release has the steps of .ci/release that need more than a shell. Each prints its result to standard output:
+// Release has the steps of .ci/release that need more than a shell. Each prints its result to
+// standard output:
 //
 //	release notes VERSION                 the section of CHANGELOG.md for this version
 //	release page VERSION FILE             a Markdown file whose links work outside the repository

@@ -31,8 +31,8 @@ func notes(repository fs.FS, version string) (string, error) {
 
 var link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
-// page returns a Markdown file with its relative links replaced by those of the version's tag on the web. It fails
-// if the target of a link does not exist.
+// page returns a Markdown file with its relative links replaced by those of the version's tag on
+// the web. It fails if the target of a link does not exist.
 func page(repository fs.FS, version, name string) (string, error) {
 	source, err := fs.ReadFile(repository, name)
 	if err != nil {

@@ -12,20 +12,23 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
-// An overlay has the contents that replace files during a build, by the absolute names of those files.
+// An overlay has the contents that replace files during a build, by the absolute names of those
+// files.
 type overlay map[string]string
 
 // overlayFile is the format of the argument of "go build -overlay".
 type overlayFile struct{ Replace map[string]string }
 
-// optimized are the packages in which runs spend most of their time. An edit of the runtime makes Go compile every
-// package again, so by default the others are compiled without optimisation, which is faster.
+// optimized are the packages in which runs spend most of their time. An edit of the runtime makes
+// Go compile every package again, so by default the others are compiled without optimisation, which
+// is faster.
 var optimized = []string{
 	"runtime", "internal/runtime/...", "internal/abi", "internal/byteorder", "internal/sync", "sync/...", "time", "bytes",
 	"container/...", "context", "hash/...", "math/bits", "net/netip", "encoding/binary", "crypto/internal/...",
 }
 
-// build compiles the tests of the chosen package into the directory dir, and returns the name of the binary.
+// build compiles the tests of the chosen package into the directory dir, and returns the name of
+// the binary.
 func build(ctx context.Context, o options, dir string) (string, error) {
 	pinned, err := findToolchain(ctx, pinnedVersion)
 	if err != nil {
@@ -43,7 +46,8 @@ func build(ctx context.Context, o options, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// With -trimpath, all checkouts share the build cache. The suffix is for Windows, and harmless elsewhere.
+	// With -trimpath, all checkouts share the build cache. The suffix is for Windows, and harmless
+	// elsewhere.
 	binary := filepath.Join(dir, "test.exe")
 	args := []string{"test", "-c", "-o", binary, "-overlay", list, "-vet=off", "-trimpath", "-ldflags=-w", "-gcflags=all=-N -l -dwarf=false"}
 	patterns := optimized
@@ -53,7 +57,8 @@ func build(ctx context.Context, o options, dir string) (string, error) {
 	for _, pattern := range patterns {
 		args = append(args, "-gcflags="+pattern+"=-dwarf=false")
 	}
-	// One compiler for each core, with one thread and little garbage collection, needs the least CPU time.
+	// One compiler for each core, with one thread and little garbage collection, needs the least
+	// CPU time.
 	compile := pinned.command(ctx, append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)), o.pkg)...)
 	compile.Env = append(compile.Env, "CGO_ENABLED=0", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=1GiB", "GOTMPDIR="+dir)
 	output, err := compile.CombinedOutput()
@@ -128,7 +133,8 @@ func (o overlay) addBugs(list, root, dir string) error {
 	return nil
 }
 
-// addYields inserts yields into the files below root, or into their replacements if the overlay has some.
+// addYields inserts yields into the files below root, or into their replacements if the overlay has
+// some.
 func (o overlay) addYields(root string) error {
 	return fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {

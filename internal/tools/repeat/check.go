@@ -81,7 +81,8 @@ func (c *checker) nextSeed() (uint64, bool) {
 	return c.first + c.started - 1, true
 }
 
-// untilFailure runs a trial with a number of consecutive schedules. It returns the first failure, or else the last result.
+// untilFailure runs a trial with a number of consecutive schedules. It returns the first failure,
+// or else the last result.
 func (run runner) untilFailure(ctx context.Context, t trial, schedules uint64) (r result, err error) {
 	for range schedules {
 		r, err = run(ctx, t)
@@ -93,7 +94,8 @@ func (run runner) untilFailure(ctx context.Context, t trial, schedules uint64) (
 	return r, err
 }
 
-// runAgain repeats a trial as often as -times asks for, and describes the first difference, if there is one.
+// runAgain repeats a trial as often as -times asks for, and describes the first difference, if
+// there is one.
 func (c *checker) runAgain(ctx context.Context, first result) (string, error) {
 	for range c.times - 1 {
 		again, err := c.run(ctx, first.trial)
@@ -110,7 +112,8 @@ func (c *checker) runAgain(ctx context.Context, first result) (string, error) {
 // address matches the pointers in a stack trace, which differ between equal runs.
 var address = regexp.MustCompile(`\b0x[0-9a-f]{9,12}\b`)
 
-// compare describes the first line in which two results differ. It returns the empty string if they are the same.
+// compare describes the first line in which two results differ. It returns the empty string if they
+// are the same.
 func compare(a, b result) string {
 	lines := func(r result) []string {
 		return append(strings.Split(address.ReplaceAllString(r.output, "0x?"), "\n"), "(end) "+r.failure)
@@ -146,8 +149,9 @@ func (c *checker) record(r result, difference string) {
 	c.repeated++
 }
 
-// shrinkFirstFailure prints a smaller form of the first failure that has steps, unless the steps were chosen already.
-// A timeout is not shrunk, because any plan ends in time once it is short enough.
+// shrinkFirstFailure prints a smaller form of the first failure that has steps, unless the steps
+// were chosen already. A timeout is not shrunk, because any plan ends in time once it is short
+// enough.
 func (c *checker) shrinkFirstFailure(ctx context.Context) error {
 	i := slices.IndexFunc(c.failures, func(r result) bool { return len(replay.StepsIn(r.output)) > 0 && !r.isLate })
 	if i < 0 || !c.shrinks || c.steps != "" {

@@ -13,7 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 )
 
-// planOfTen returns a runner for a test with ten steps. The function decides whether it fails, given the steps taken.
+// planOfTen returns a runner for a test with ten steps. The function decides whether it fails,
+// given the steps taken.
 func planOfTen(fails func(t trial, takes func(step int) bool) bool) runner {
 	return func(_ context.Context, t trial) (result, error) {
 		takes := func(step int) bool {

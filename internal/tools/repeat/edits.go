@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// An edit replaces a text that occurs once in a file of the standard library. In the replacement, $0 stands for that
-// text. An edit adds no lines, so stack traces keep their line numbers.
+// An edit replaces a text that occurs once in a file of the standard library. In the replacement,
+// $0 stands for that text. An edit adds no lines, so stack traces keep their line numbers.
 type edit struct{ file, old, new string }
 
 // pinnedVersion is the toolchain that builds the tests, whichever Go runs this command.
@@ -25,33 +25,38 @@ var edits = []edit{
 	{"runtime/rand.go", "mp.cheaprand = rand()", "mp.cheaprand = seed[0]"}, // A new thread draws nothing.
 	{"crypto/internal/sysrand/rand.go", `"os"`, `$0; "math/rand/v2"`},
 	{"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "$0 if true { for i := range b { b[i] = byte(rand.Uint64()) }; return }"},
-	// So do the order of select, that of simultaneous timers, and whether a goroutine that wakes runs first or last.
+	// So do the order of select, that of simultaneous timers, and whether a goroutine that wakes
+	// runs first or last.
 	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "randn(uint32(norder + 1))"},
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"},
 	{"runtime/proc.go", "if randomizeScheduler && next && randn(2) == 0 {", "if gp.bubble == nil || next && randn(2) == 0 {"},
-	// Real time decides nothing: goroutines are not preempted, the global queue is not polled, and no mutex starves.
+	// Real time decides nothing: goroutines are not preempted, the global queue is not polled, and
+	// no mutex starves.
 	{"runtime/proc.go", "func retake(now int64) uint32 {", "$0 if true { return 0 }"},
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 && !sched.runq.empty() {", "if false {"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "$0 if true { return 1 }"},
-	// The order of a map does not depend on addresses. This matters because a context keeps its children in a map.
+	// The order of a map does not depend on addresses. This matters because a context keeps its
+	// children in a map.
 	{"runtime/alg.go", "func alginit() {", "$0 if true { for i := range hashkey { hashkey[i] = uintptr(bootstrapRand()) }; return }"},
 	{"runtime/hash64.go", "func memhashFallback(p unsafe.Pointer, seed, s uintptr) uintptr {", "$0 var key [16]uintptr; p = repeatKey(p, s, &key)"},
 	{"runtime/hash64.go", "func memhash64Fallback(p unsafe.Pointer, seed uintptr) uintptr {", "$0 var key [16]uintptr; p = repeatKey(p, 8, &key)"},
 	// TLS chooses the same cipher on every processor.
 	{"crypto/tls/cipher_suites.go", "hasAESGCMHardwareSupport = hasGCMAsmAMD64", "$0 || true"},
-	// This edit only saves time. Without garbage collection all memory is fresh, and huge pages need far fewer faults.
+	// This edit only saves time. Without garbage collection all memory is fresh, and huge pages
+	// need far fewer faults.
 	{"runtime/mem_linux.go", "if debug.disablethp != 0 {", "sysHugePageOS(v, n); $0"},
 }
 
-// runtimeAddition is a new file of package runtime, with the functions that the edits and the yields call.
+// runtimeAddition is a new file of package runtime, with the functions that the edits and the
+// yields call.
 //
 //go:embed runtime.go.txt
 var runtimeAddition string
 
 var errOtherRelease = errors.New("this release of Go needs other edits in internal/tools/repeat/edits.go")
 
-// applyEdits returns the edited files by their names in src, which is the source of the standard library. If edits do not
-// fit, the error wraps errOtherRelease and lists them all.
+// applyEdits returns the edited files by their names in src, which is the source of the standard
+// library. If edits do not fit, the error wraps errOtherRelease and lists them all.
 func applyEdits(src fs.FS, edits []edit) (map[string]string, error) {
 	files := make(map[string]string)
 	var misfits []string

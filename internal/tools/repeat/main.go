@@ -1,21 +1,24 @@
-// Command repeat runs a test that uses testing/synctest once for each seed, in such a way that every seed repeats exactly.
+// Command repeat runs a test that uses testing/synctest once for each seed, in such a way that
+// every seed repeats exactly.
 //
-// Run it at the top of the tree. The flags after the package are those of the test, in which {} stands for the seed.
+// Run it at the top of the tree. The flags after the package are those of the test, in which {}
+// stands for the seed.
 //
 //	go run ./internal/tools/repeat -seeds 60 -times 2 ./test/faults -test.run KeepTheir -seed {}
 //	go run ./internal/tools/repeat -seeds 20 ./leader -test.run NeverOverlap -first {} -seeds 1
 //	go run ./internal/tools/repeat -seeds 500 ./test/nodes -test.run SetTagsDropsNothing
 //
-// It builds the test with an overlay, so it changes no file of Go or of the project. The overlay makes the runtime take
-// every choice from the seed, and removes preemption. Instead, the node yields at random wherever goroutines may meet.
-// Each run has a process of its own, with one processor and no garbage collection. A seed therefore means the same run
-// only for the same code and platform, which must have 64 bits.
+// It builds the test with an overlay, so it changes no file of Go or of the project. The overlay
+// makes the runtime take every choice from the seed, and removes preemption. Instead, the node
+// yields at random wherever goroutines may meet. Each run has a process of its own, with one
+// processor and no garbage collection. A seed therefore means the same run only for the same code
+// and platform, which must have 64 bits.
 //
 // The edits fit one release of Go, so the test is always built with the toolchain that edits.go
 // names. If the go command on the PATH is another one, it downloads that toolchain.
 //
-// A failure prints the command that replays it. If the test announces its steps through package replay, the first failure
-// is also shrunk to the steps that it needs.
+// A failure prints the command that replays it. If the test announces its steps through package
+// replay, the first failure is also shrunk to the steps that it needs.
 //
 // The exit code is 1 if a seed has failed or did not repeat, and 2 if the seeds could not be run.
 package main
@@ -125,8 +128,8 @@ func (o options) check() error {
 	return nil
 }
 
-// buildAndCheck returns the number of seeds that have failed. The overlay and the binary are in a directory of their
-// own, so any number of these commands can run at once.
+// buildAndCheck returns the number of seeds that have failed. The overlay and the binary are in a
+// directory of their own, so any number of these commands can run at once.
 func buildAndCheck(ctx context.Context, o options) (failures int, err error) {
 	dir, err := os.MkdirTemp("", "repeat")
 	if err != nil {

@@ -21,7 +21,8 @@ type trial struct {
 	steps    string // as in replay.StepsVariable
 }
 
-// runtimeSeed returns the seed of the runtime's choices. The factor keeps the schedules of neighbouring seeds apart.
+// runtimeSeed returns the seed of the runtime's choices. The factor keeps the schedules of
+// neighbouring seeds apart.
 func (t trial) runtimeSeed() uint64 { return t.seed + t.schedule*0x9e3779b97f4a7c15 }
 
 // A result is what came of a trial.
@@ -44,8 +45,8 @@ type testBinary struct {
 	timeout time.Duration
 }
 
-// scratchDir returns a directory for the files of tests. It is in memory if possible, because whole nodes would spend
-// much of their time waiting for a real disk.
+// scratchDir returns a directory for the files of tests. It is in memory if possible, because whole
+// nodes would spend much of their time waiting for a real disk.
 func scratchDir() string {
 	const memory = "/dev/shm"
 	probe, err := os.MkdirTemp(memory, "repeat")

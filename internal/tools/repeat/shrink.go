@@ -7,12 +7,14 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 )
 
-// shrinkSchedules is the least number of schedules that a smaller plan gets. Dropping any step changes the order of the
-// goroutines, so a step is not known to matter just because one run passes without it.
+// shrinkSchedules is the least number of schedules that a smaller plan gets. Dropping any step
+// changes the order of the goroutines, so a step is not known to matter just because one run passes
+// without it.
 const shrinkSchedules = 3
 
-// shrink drops steps from a failed run, first many at a time and then single ones, until the test passes without any
-// one of those that are left. Every failure counts, even if its message differs from the first one.
+// shrink drops steps from a failed run, first many at a time and then single ones, until the test
+// passes without any one of those that are left. Every failure counts, even if its message differs
+// from the first one.
 func shrink(ctx context.Context, run runner, failure result, schedules uint64) (result, error) {
 	steps := replay.StepsIn(failure.output)
 	passing := make(map[string]bool)
@@ -35,7 +37,8 @@ func shrink(ctx context.Context, run runner, failure result, schedules uint64) (
 				failure, steps = r, rest
 			}
 		}
-		// A step may have been needed only for one that was dropped later, so single steps are tried until none goes.
+		// A step may have been needed only for one that was dropped later, so single steps are
+		// tried until none goes.
 		if size > 1 || len(steps) == before {
 			size /= 2
 		}

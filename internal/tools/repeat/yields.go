@@ -12,17 +12,19 @@ import (
 var (
 	// yieldingFile matches the files of the node and of the module leader.
 	yieldingFile = regexp.MustCompile(`^((internal/node|internal/replica|leader|transport/tcp)/.*|[^/]*)\.go$`)
-	// meeting matches a statement whose first line starts a goroutine, or uses a channel, a lock or an atomic value.
+	// meeting matches a statement whose first line starts a goroutine, or uses a channel, a lock or
+	// an atomic value.
 	meeting = regexp.MustCompile(`^(go |select |.*(<-|\bclose\(|\.(R?Lock|R?Unlock|Load|Store|Swap|CompareAndSwap|Go)\())`)
 )
 
-// getsYields reports whether yields are inserted into a file. Its name is relative to the top of the tree.
+// getsYields reports whether yields are inserted into a file. Its name is relative to the top of
+// the tree.
 func getsYields(name string) bool {
 	return yieldingFile.MatchString(name) && !strings.HasSuffix(name, "_test.go")
 }
 
-// withYields inserts a call of runtime.MaybeYield before each statement at which goroutines may meet, and before the
-// statement that follows it. It adds no lines.
+// withYields inserts a call of runtime.MaybeYield before each statement at which goroutines may
+// meet, and before the statement that follows it. It adds no lines.
 func withYields(name, source string) (string, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
 	if err != nil {
@@ -63,7 +65,8 @@ func yieldOffsets(file *ast.File, source string) (offsets []int) {
 	return offsets
 }
 
-// statementsOf returns the statements of a block or a case, and whether they follow an operation on a channel.
+// statementsOf returns the statements of a block or a case, and whether they follow an operation on
+// a channel.
 func statementsOf(node ast.Node) (statements []ast.Stmt, followMeeting bool) {
 	switch node := node.(type) {
 	case *ast.BlockStmt:

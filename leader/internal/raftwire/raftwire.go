@@ -1,7 +1,7 @@
 // Package raftwire decodes those of Raft's protocol buffers that have repeated fields.
 //
-// Package proto allocates about a hundred bytes for an element that is encoded in two, and does not limit the number of elements.
-// The functions of this package therefore count the elements first.
+// Package proto allocates about a hundred bytes for an element that is encoded in two, and does not
+// limit the number of elements. The functions of this package therefore count the elements first.
 package raftwire
 
 import (
@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// MaxEntryBytes is the size up to which Raft may fill a message with entries. A single entry may be larger.
+	// MaxEntryBytes is the size up to which Raft may fill a message with entries. A single entry
+	// may be larger.
 	MaxEntryBytes = 64 << 10
 	minEntrySize  = 4 // Every entry has a term and an index.
 	maxEntries    = MaxEntryBytes / minEntrySize
@@ -92,8 +93,9 @@ func checkConfState(data []byte, path ...protowire.Number) error {
 	return nil
 }
 
-// values returns every occurrence of the field at a path, because package proto merges a field that occurs twice. It
-// stops reading a message at the first malformed field, where package proto fails too.
+// values returns every occurrence of the field at a path, because package proto merges a field that
+// occurs twice. It stops reading a message at the first malformed field, where package proto fails
+// too.
 func values(message []byte, path ...protowire.Number) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) { walk(message, path, yield) }
 }

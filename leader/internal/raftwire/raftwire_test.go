@@ -21,7 +21,8 @@ func errorOf[T any](decode func([]byte) (T, error)) func([]byte) error {
 }
 
 func TestRepeatedFieldsAreLimitedBeforeTheyAreDecoded(t *testing.T) {
-	// Package proto merges messages that follow each other, so n copies of one with a single element have n elements.
+	// Package proto merges messages that follow each other, so n copies of one with a single
+	// element have n elements.
 	copies := func(m proto.Message) func(int) []byte {
 		encoded, err := proto.Marshal(m)
 		assert.Must(t, err)

@@ -1,4 +1,5 @@
-// Package roster follows the tags of the members that may vote, and works out what they say about the group.
+// Package roster follows the tags of the members that may vote, and works out what they say about
+// the group.
 package roster
 
 import (
@@ -29,7 +30,8 @@ func NameOf(m selkie.Member) string {
 // TakesPart reports whether the peer is an active member whose voter runs.
 func (p Peer) TakesPart() bool { return p.Member.State.Active() && p.Tag.State != wire.Stopped }
 
-// A Roster builds a [View] of the peers from membership events. Its methods may be called from any goroutine.
+// A Roster builds a [View] of the peers from membership events. Its methods may be called from any
+// goroutine.
 type Roster struct {
 	mu      sync.Mutex
 	peers   map[netip.AddrPort]Peer
@@ -80,8 +82,8 @@ func (r *Roster) Update(e selkie.Event) {
 	}
 }
 
-// put stores a member that has the voter's tag. A program that replaces all its tags removes that tag for a moment, so a known
-// member without the tag keeps its previous value.
+// put stores a member that has the voter's tag. A program that replaces all its tags removes that
+// tag for a moment, so a known member without the tag keeps its previous value.
 func (r *Roster) put(m selkie.Member, previous Peer) {
 	if value, hasTag := m.Tag(wire.TagKey); hasTag {
 		if tag, err := wire.DecodeTag(value); err == nil {

@@ -14,9 +14,11 @@ import (
 type View struct {
 	// Peers are sorted by name, and include members that are down or have left.
 	Peers []Peer
-	// Groups lists each group in which a peer takes part, unless it was replaced. Two or more groups are a conflict.
+	// Groups lists each group in which a peer takes part, unless it was replaced. Two or more
+	// groups are a conflict.
 	Groups []wire.GroupID
-	// Group is this member's own group, or else the first of Groups, or else the group of the peer that changed last.
+	// Group is this member's own group, or else the first of Groups, or else the group of the peer
+	// that changed last.
 	Group wire.GroupID
 	// Seats is the newest list of the voters of Group.
 	Seats []wire.Seat
@@ -61,8 +63,8 @@ func newView(peers map[netip.AddrPort]Peer, changed <-chan struct{}) *View {
 	return v
 }
 
-// isFresher decides between two members that claim to be the same voter. That happens when a voter restarts at another
-// address before its predecessor is declared down.
+// isFresher decides between two members that claim to be the same voter. That happens when a voter
+// restarts at another address before its predecessor is declared down.
 func isFresher(a, b selkie.Member) bool {
 	if a.State != b.State {
 		return a.State == selkie.Alive
@@ -134,7 +136,8 @@ func (v *View) IsSeated(id wire.VoterID) bool {
 	return slices.ContainsFunc(v.Seats, func(s wire.Seat) bool { return s.ID == id })
 }
 
-// HaveAllLevel reports whether all voters and standby voters are known to support the given feature level.
+// HaveAllLevel reports whether all voters and standby voters are known to support the given feature
+// level.
 func (v *View) HaveAllLevel(level wire.Level) bool {
 	for _, seat := range v.Seats {
 		if !slices.ContainsFunc(v.Peers, func(p Peer) bool { return p.Tag.ID == seat.ID && p.Tag.Level >= level }) {

@@ -21,7 +21,8 @@ func encode(t testing.TB, m proto.Message) []byte {
 	return encoded
 }
 
-// reload reads the file of an open store as Open would. The result shares that file, and must not be closed.
+// reload reads the file of an open store as Open would. The result shares that file, and must not
+// be closed.
 func reload(s *Store) (*Store, error) {
 	loaded := &Store{db: s.db, log: raft.NewMemoryStorage(), hard: &pb.HardState{}, disk: s.disk}
 	return loaded, s.db.View(loaded.load)
@@ -44,8 +45,9 @@ func TestARecordWithALongListIsRefusedBeforeItIsDecoded(t *testing.T) {
 	}
 }
 
-// FuzzRecords loads records that have valid checksums, so that the fuzzer gets past those. An empty input stands for a
-// missing record. TestDamageIsFoundAndNeverPanics covers the pages of bbolt around the records.
+// FuzzRecords loads records that have valid checksums, so that the fuzzer gets past those. An empty
+// input stands for a missing record. TestDamageIsFoundAndNeverPanics covers the pages of bbolt
+// around the records.
 func FuzzRecords(f *testing.F) {
 	rd := appended(2, 2, 3)
 	identity := wire.Encode(Identity{ID: 7, Name: "a", Group: 9, Replaces: []wire.GroupID{8}})
@@ -91,7 +93,8 @@ func replaceRecords(w writer, state map[string][]byte, entries ...[]byte) error 
 	return err
 }
 
-// checkLoaded checks what Raft relies on, and that the store can read its contents again after writing them itself.
+// checkLoaded checks what Raft relies on, and that the store can read its contents again after
+// writing them itself.
 func checkLoaded(t *testing.T, s *Store) {
 	t.Helper()
 	snapshot, err := s.Log().Snapshot()

@@ -49,8 +49,8 @@ func (s *Store) open(dir string) error {
 	return s.db.View(s.load)
 }
 
-// create writes a database that holds only the format version. The file is renamed into place once complete, so a crash or a full
-// disk cannot leave one that looks damaged.
+// create writes a database that holds only the format version. The file is renamed into place once
+// complete, so a crash or a full disk cannot leave one that looks damaged.
 func create(path string) error {
 	temporary := path + ".new"
 	if err := os.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// version is the format of the directory. A change that earlier releases would misread needs a new one.
+// version is the format of the directory. A change that earlier releases would misread needs a new
+// one.
 const version = "1"
 
 const lastIndex uint64 = math.MaxUint64

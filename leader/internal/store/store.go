@@ -1,8 +1,9 @@
 // Package store keeps a voter's identity and Raft's state in a directory.
 //
-// The directory has one bbolt file. Its bucket "state" has the keys "version", "identity", "hard" and "snapshot", and its bucket
-// "log" has the entries after the snapshot, under their big-endian index. The version is a decimal number, the identity is JSON,
-// and the other values are Raft's protocol buffers. Each value is followed by a CRC-32C of the key and the value, because bbolt
+// The directory has one bbolt file. Its bucket "state" has the keys "version", "identity", "hard"
+// and "snapshot", and its bucket "log" has the entries after the snapshot, under their big-endian
+// index. The version is a decimal number, the identity is JSON, and the other values are Raft's
+// protocol buffers. Each value is followed by a CRC-32C of the key and the value, because bbolt
 // does not check its data.
 package store
 
@@ -52,26 +53,30 @@ func (o identityOutline) Check() error { return o.Replaces.AtMost(wire.MaxReplac
 
 // A Disk lets the caller observe writes and inject failures.
 type Disk struct {
-	// BeforeWrite is called before each write. If it returns an error, the write fails with that error.
+	// BeforeWrite is called before each write. If it returns an error, the write fails with that
+	// error.
 	BeforeWrite func() error
-	// NoSync leaves out fsync. It is for tests in virtual time, which write thousands of times a second.
+	// NoSync leaves out fsync. It is for tests in virtual time, which write thousands of times a
+	// second.
 	NoSync bool
 }
 
-// A Store is an open directory, with a copy in memory that Raft reads. After an error it must be closed.
+// A Store is an open directory, with a copy in memory that Raft reads. After an error it must be
+// closed.
 type Store struct {
 	db       *bbolt.DB
 	file     *os.File // file underlies db, and is kept so that it can be closed after a panic of bbolt.
 	identity Identity
 	log      *raft.MemoryStorage
 	hard     *pb.HardState // hard is the latest state, whose commit index may be ahead of the disk.
-	// previous is the index of the latest snapshot. The next one discards the entries up to it from memory, so a
-	// follower that is a little behind needs no snapshot.
+	// previous is the index of the latest snapshot. The next one discards the entries up to it from
+	// memory, so a follower that is a little behind needs no snapshot.
 	previous uint64
 	disk     Disk
 }
 
-// Open opens a directory, and creates it if it does not exist. The identity of a new directory is zero.
+// Open opens a directory, and creates it if it does not exist. The identity of a new directory is
+// zero.
 func Open(dir string, disk Disk) (*Store, error) {
 	s := &Store{log: raft.NewMemoryStorage(), hard: &pb.HardState{}, disk: disk}
 	if err := s.guard(func() error { return s.open(dir) }); err != nil {
@@ -81,7 +86,8 @@ func Open(dir string, disk Disk) (*Store, error) {
 	return s, nil
 }
 
-// Peek reads a directory's identity from a temporary copy of its database. It returns zero on failure.
+// Peek reads a directory's identity from a temporary copy of its database. It returns zero on
+// failure.
 func Peek(dir string) Identity {
 	temp, err := os.MkdirTemp("", "selkie-voter")
 	if err != nil {
@@ -115,7 +121,8 @@ func (s *Store) Close() {
 	}
 }
 
-// Check returns an error if somebody has deleted or replaced the file, which the operating system does not report.
+// Check returns an error if somebody has deleted or replaced the file, which the operating system
+// does not report.
 func (s *Store) Check() error {
 	named, err := os.Stat(s.file.Name())
 	opened, errOpened := s.file.Stat()
@@ -140,7 +147,8 @@ func (s *Store) SetIdentity(id Identity) error {
 	return err
 }
 
-// Reset stores an identity and discards the log, in one step. The new log begins with a snapshot, unless that is nil.
+// Reset stores an identity and discards the log, in one step. The new log begins with a snapshot,
+// unless that is nil.
 func (s *Store) Reset(id Identity, first *pb.Snapshot) error {
 	first = pb.EnsureSnapshot(first)
 	hard := &pb.HardState{Term: new(first.GetMetadata().GetTerm()), Commit: new(first.GetMetadata().GetIndex())}
@@ -156,8 +164,9 @@ func (s *Store) Reset(id Identity, first *pb.Snapshot) error {
 	return s.remember(hard, first, nil)
 }
 
-// Save stores the state in rd. The commit index is written only with a new term, vote, snapshot or change of the voters. The
-// index shares bbolt pages with the snapshot, which every renewal would otherwise write again.
+// Save stores the state in rd. The commit index is written only with a new term, vote, snapshot or
+// change of the voters. The index shares bbolt pages with the snapshot, which every renewal would
+// otherwise write again.
 func (s *Store) Save(rd raft.Ready) error {
 	hard, hasSnapshot := s.hard, !raft.IsEmptySnap(rd.Snapshot)
 	if !raft.IsEmptyHardState(rd.HardState) {

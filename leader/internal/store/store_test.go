@@ -33,7 +33,8 @@ func snapshotAt(index uint64) *pb.Snapshot {
 	return &pb.Snapshot{Data: []byte("table"), Metadata: metadata}
 }
 
-// appended returns a Ready with the entries from one index to another, which commits those before them.
+// appended returns a Ready with the entries from one index to another, which commits those before
+// them.
 func appended(term, from, to uint64) raft.Ready {
 	rd := raft.Ready{HardState: &pb.HardState{Term: &term, Commit: new(from - 1)}, MustSync: true}
 	for index := from; index <= to; index++ {
@@ -93,7 +94,8 @@ func TestALaterVersionIsRefused(t *testing.T) {
 	assert.WantError(t, "Open", err, ErrVersion)
 }
 
-// A damaged file may also open as it was, or as it was before the last write, to which bbolt falls back.
+// A damaged file may also open as it was, or as it was before the last write, to which bbolt falls
+// back.
 func TestDamageIsFoundAndNeverPanics(t *testing.T) {
 	long.Only(t)
 	if runtime.GOOS == "windows" {

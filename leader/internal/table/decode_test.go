@@ -47,8 +47,8 @@ func TestListsAreLimitedBeforeTheyAreDecoded(t *testing.T) {
 	}
 }
 
-// FuzzTable restores a snapshot, and applies each line of a log to it. A voter that restarts from its own snapshot after
-// every command must get the same results as one that keeps running.
+// FuzzTable restores a snapshot, and applies each line of a log to it. A voter that restarts from
+// its own snapshot after every command must get the same results as one that keeps running.
 func FuzzTable(f *testing.F) {
 	log := bytes.Join([][]byte{
 		wire.Encode(Command{Op: OpOpen, Base: 100}),
@@ -84,7 +84,8 @@ func FuzzTable(f *testing.F) {
 func checkReplay(t *testing.T, running *Table, commands []Command) {
 	t.Helper()
 	assert.Equal(t, "the seats are within the limit", len(running.state.Seats) <= wire.MaxSeats, true)
-	// No voter writes a table in which leases share a token, and it is undefined which of them a renewal would extend.
+	// No voter writes a table in which leases share a token, and it is undefined which of them a
+	// renewal would extend.
 	hasUniqueTokens := true
 	for i, c := range append(commands, Command{}) {
 		hasUniqueTokens = hasUniqueTokens && len(running.byToken) == running.Len()

@@ -1,10 +1,11 @@
 // Package table is the state that Raft replicates: the leases and the names of the voters.
 //
-// The result of a command depends only on the commands before it, so all voters have the same table. The one exception is the
-// time at which a voter saw each renewal. That time affects only when the leader proposes an expiry.
+// The result of a command depends only on the commands before it, so all voters have the same
+// table. The one exception is the time at which a voter saw each renewal. That time affects only
+// when the leader proposes an expiry.
 //
-// The commands, their fields and their results must match release 0.4. Voters running 0.4 ignore unknown fields, so no result may
-// depend on a field that was added later.
+// The commands, their fields and their results must match release 0.4. Voters running 0.4 ignore
+// unknown fields, so no result may depend on a field that was added later.
 package table
 
 import (
@@ -76,7 +77,8 @@ func New(seats []wire.Seat) *Table {
 	return &Table{state: state{Leases: map[string]*lease{}, Seats: seats}, byToken: map[uint64]*lease{}}
 }
 
-// Restore returns the table in a snapshot. Each lease gets a full TTL from now, because its age is unknown.
+// Restore returns the table in a snapshot. Each lease gets a full TTL from now, because its age is
+// unknown.
 func Restore(snapshot []byte, now time.Time) (*Table, error) {
 	var stored state
 	if err := wire.Decode(snapshot, &stateOutline{}, &stored); err != nil {
@@ -117,7 +119,8 @@ func (t *Table) Apply(c Command, index uint64, now time.Time) wire.Reply {
 			t.remove(c.Lease)
 		}
 	case OpExpire:
-		// A renewal may have entered the log between the leader's look at its clock and this command.
+		// A renewal may have entered the log between the leader's look at its clock and this
+		// command.
 		if l != nil && l.Version == c.Version {
 			t.remove(c.Lease)
 		}
@@ -182,7 +185,8 @@ func (t *Table) HolderOf(name string) string {
 	return ""
 }
 
-// IsOpen reports whether the group has finished its initial waiting period, during which it grants no leases.
+// IsOpen reports whether the group has finished its initial waiting period, during which it grants
+// no leases.
 func (t *Table) IsOpen() bool { return t.state.Base != 0 }
 
 // Len returns the number of leases.
@@ -191,8 +195,8 @@ func (t *Table) Len() int { return len(t.state.Leases) }
 // A Timing says for how long a lease lasts after a renewal.
 type Timing struct {
 	Lease string
-	// Holder is the TTL that the holder relies on, and Logged is the one for which voters of every release wait. If Logged
-	// is longer, the leader may renew the lease in its memory meanwhile.
+	// Holder is the TTL that the holder relies on, and Logged is the one for which voters of every
+	// release wait. If Logged is longer, the leader may renew the lease in its memory meanwhile.
 	Holder, Logged time.Duration
 }
 
@@ -205,7 +209,8 @@ func (t *Table) Timing(token uint64) (Timing, bool) {
 	return Timing{Lease: l.name, Holder: l.HolderTTL, Logged: l.TTL}, true
 }
 
-// Expiries returns an OpExpire for each lease that has expired, judged by the log or by its latest in-memory renewal.
+// Expiries returns an OpExpire for each lease that has expired, judged by the log or by its latest
+// in-memory renewal.
 func (t *Table) Expiries(now time.Time, renewedAt func(token uint64) time.Time) iter.Seq[Command] {
 	return func(yield func(Command) bool) {
 		for name, l := range t.state.Leases {
@@ -226,7 +231,8 @@ func (t *Table) Holders() []wire.Holder {
 	return holders
 }
 
-// Describe returns the holder of a lease without its secret. If the lease is free, only its name is set.
+// Describe returns the holder of a lease without its secret. If the lease is free, only its name is
+// set.
 func (t *Table) Describe(name string) wire.Holder {
 	l := t.state.Leases[name]
 	if l == nil {
@@ -250,7 +256,8 @@ func (t *Table) Seats(ids []uint64) []wire.Seat {
 // Epoch returns the log index of the latest call of Reseat.
 func (t *Table) Epoch() uint64 { return t.state.Epoch }
 
-// Reseat records that Raft's configuration now consists of ids. added is the seat of a new learner, or zero.
+// Reseat records that Raft's configuration now consists of ids. added is the seat of a new learner,
+// or zero.
 func (t *Table) Reseat(ids []uint64, added wire.Seat, index uint64) {
 	t.state.Seats = append(t.state.Seats, added)
 	t.state.Seats = t.Seats(ids)

@@ -66,8 +66,8 @@ func TestTheLargestSnapshotFitsIntoAMessage(t *testing.T) {
 	assert.AtMost(t, "the size", len(table.Snapshot()), 800<<10)
 }
 
-// A voter of release 0.4 ignores fields that it does not know, so with a new one its table would differ from the others.
-// The exception is holder_ttl, on which no result depends.
+// A voter of release 0.4 ignores fields that it does not know, so with a new one its table would
+// differ from the others. The exception is holder_ttl, on which no result depends.
 func TestCommandsAndSnapshotsHaveOnlyTheFieldsOfRelease04(t *testing.T) {
 	for typ, want := range map[reflect.Type]string{
 		reflect.TypeFor[Command](): "op serial lease holder member ttl tokens version base",

@@ -17,9 +17,11 @@ import (
 
 const (
 	reopenAfter = 5 * time.Second
-	// retirementShown is how long a discarded Raft database is reported, so that people and alerts can notice it.
+	// retirementShown is how long a discarded Raft database is reported, so that people and alerts
+	// can notice it.
 	retirementShown = 10 * time.Minute
-	// Writes that take longer than slowWrite endanger elections and renewals. They are reported for slownessShown.
+	// Writes that take longer than slowWrite endanger elections and renewals. They are reported for
+	// slownessShown.
 	slowWrite     = 400 * time.Millisecond
 	slownessShown = 30 * time.Second
 )
@@ -34,7 +36,8 @@ func ForeignError(owner string) error {
 	return fmt.Errorf("%w, %q: if it is a copy or this member was renamed, delete it, and the member becomes a new voter", errForeign, owner)
 }
 
-// isMisconfigured reports whether an error from opening a directory needs the operator, and will not pass by itself.
+// isMisconfigured reports whether an error from opening a directory needs the operator, and will
+// not pass by itself.
 func isMisconfigured(err error) bool {
 	kinds := []error{store.ErrLocked, store.ErrVersion, errForeign, fs.ErrPermission, syscall.ENOTDIR, syscall.EROFS}
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
@@ -107,8 +110,9 @@ func (d *directory) close() {
 	}
 }
 
-// fail records why the directory was closed. After an I/O error it still holds every vote and acknowledged entry, so it is
-// reopened later. If it may have lost some, its file is set aside, and the member gets a new voter ID.
+// fail records why the directory was closed. After an I/O error it still holds every vote and
+// acknowledged entry, so it is reopened later. If it may have lost some, its file is set aside, and
+// the member gets a new voter ID.
 func (d *directory) fail(err error, isUntrusted bool) {
 	now := time.Now()
 	if isUntrusted {
@@ -126,7 +130,8 @@ func (d *directory) fail(err error, isUntrusted bool) {
 	d.shownUntil = now.Add(2 * reopenAfter) // A disk that is almost full works for a moment after each try.
 }
 
-// noteWrite reports a disk that was slow twice in a row. A single slow write may have been a pause of the process.
+// noteWrite reports a disk that was slow twice in a row. A single slow write may have been a pause
+// of the process.
 func (d *directory) noteWrite(took time.Duration) {
 	until := time.Now().Add(slownessShown)
 	d.staysSlow = d.wasSlow && took > slowWrite

@@ -5,8 +5,9 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// This file evicts holders (rule G13). An eviction only refuses renewals, which is safe at any moment, so it needs no entry
-// in the log. It ends with the leader's term, and the member that wants it then asks the next leader.
+// This file evicts holders (rule G13). An eviction only refuses renewals, which is safe at any
+// moment, so it needs no entry in the log. It ends with the leader's term, and the member that
+// wants it then asks the next leader.
 
 // evict refuses all further renewals of a lease, unless the lease has a different token by now.
 func (s *service) evict(lease string, token uint64) {
@@ -36,8 +37,8 @@ func (s *service) confirmEviction(r request) {
 	r.reply(reply)
 }
 
-// release ends a lease. A request that has the holder's name but not its secret does not come from the holder, which may
-// still be working, so it counts as an eviction.
+// release ends a lease. A request that has the holder's name but not its secret does not come from
+// the holder, which may still be working, so it counts as an eviction.
 func (s *service) release(r request) {
 	holder := s.table.Describe(r.Lease)
 	if r.Holder == holder.Name && r.Holder != s.table.HolderOf(r.Lease) {
@@ -46,7 +47,8 @@ func (s *service) release(r request) {
 		s.read(r)
 		return
 	}
-	// This needs the log even if the table lacks the holder, because a later leader may have granted the lease.
+	// This needs the log even if the table lacks the holder, because a later leader may have
+	// granted the lease.
 	if s.submit(r, table.Command{Op: table.OpRelease, Lease: r.Lease, Holder: r.Holder}) {
 		s.releasing[claim{r.Lease, r.Holder}]++
 	}

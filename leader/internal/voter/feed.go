@@ -7,12 +7,13 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// feedTime is the minimum time for which a change stays in the feed, unless wire.MaxChanges newer ones displace it. Gossip may
-// skip versions of a tag, but not for that long.
+// feedTime is the minimum time for which a change stays in the feed, unless wire.MaxChanges newer
+// ones displace it. Gossip may skip versions of a tag, but not for that long.
 const feedTime = 3 * time.Second
 
-// A feed has the latest changes of the holders, which the leader publishes in its tag. The tag reaches all members at once, so a
-// member that watches need not ask. The zero value records nothing, because nobody has asked for it.
+// A feed has the latest changes of the holders, which the leader publishes in its tag. The tag
+// reaches all members at once, so a member that watches need not ask. The zero value records
+// nothing, because nobody has asked for it.
 type feed struct {
 	since   uint64 // recent has all changes after the log index since.
 	recent  []feedEntry

@@ -32,7 +32,8 @@ const (
 
 var threeSeats = []wire.Seat{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}, {ID: 3, Name: "c"}}
 
-// A fixture drives the voter 2 of the group 9 without its goroutines. What the voter sends is discarded.
+// A fixture drives the voter 2 of the group 9 without its goroutines. What the voter sends is
+// discarded.
 type fixture struct {
 	*Voter
 	now time.Time
@@ -60,7 +61,8 @@ func newFixture(tb testing.TB) *fixture {
 	return x
 }
 
-// reset empties the directory and gives the voter a role. As a leader it has the term 2, and grants leases.
+// reset empties the directory and gives the voter a role. As a leader it has the term 2, and grants
+// leases.
 func (x *fixture) reset(t *testing.T, role byte) {
 	t.Helper()
 	x.now, x.cfg.Roster, x.directory.identity.ID = time.Unix(1e9, 0), roster.New(nil), 2
@@ -96,7 +98,8 @@ func fromPeer(kind pb.MessageType, m *pb.Message) *pb.Message {
 	return m
 }
 
-// hearTag shows the voter another member with a tag. Only a node can make a Member with tags, so this borrows its own.
+// hearTag shows the voter another member with a tag. Only a node can make a Member with tags, so
+// this borrows its own.
 func (x *fixture) hearTag(value string) {
 	if x.cfg.Node.SetTag(wire.TagKey, value) == nil {
 		member := x.cfg.Node.Self()
@@ -108,8 +111,9 @@ func (x *fixture) hearTag(value string) {
 	}
 }
 
-// play carries out inputs until one fails, which would stop the voter. Raft trusts the other voters, and panics if they
-// contradict themselves. That counts as a failure, as it does in a turn, but any other panic ends the test.
+// play carries out inputs until one fails, which would stop the voter. Raft trusts the other
+// voters, and panics if they contradict themselves. That counts as a failure, as it does in a turn,
+// but any other panic ends the test.
 func (x *fixture) play(inputs ...func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -178,7 +182,8 @@ func addVoterSeeds(f *testing.F) {
 	f.Add(byte(asFollower), `{"id":1,"group":10,"replaces":[9]}`, []byte{}, []byte{})
 }
 
-// FuzzVoter lets a voter act on another member's tag, a message with requests, and a batch of Raft's messages.
+// FuzzVoter lets a voter act on another member's tag, a message with requests, and a batch of
+// Raft's messages.
 func FuzzVoter(f *testing.F) {
 	addVoterSeeds(f)
 	x := newFixture(f)

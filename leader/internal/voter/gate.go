@@ -15,11 +15,13 @@ const newGroupWait = wire.MaxTTL
 type gate struct {
 	group wire.GroupID
 	now   func() time.Time
-	// The latest times at which a predecessor of the group, and a group unrelated to it, may have granted a lease.
+	// The latest times at which a predecessor of the group, and a group unrelated to it, may have
+	// granted a lease.
 	predecessor, rival time.Time
 }
 
-// newGate assumes that there was a predecessor until now, because wiped voters cannot know that there was none.
+// newGate assumes that there was a predecessor until now, because wiped voters cannot know that
+// there was none.
 func newGate(group wire.GroupID, now func() time.Time) *gate {
 	return &gate{group: group, now: now, predecessor: now()}
 }
@@ -33,8 +35,8 @@ func (g *gate) observe(view *roster.View) {
 	}
 }
 
-// wait returns for how long the group must not grant or renew, and why. Once the group has opened, its predecessors
-// no longer count.
+// wait returns for how long the group must not grant or renew, and why. Once the group has opened,
+// its predecessors no longer count.
 func (g *gate) wait(isOpen bool) (time.Duration, wire.Pause) {
 	left := func(since time.Time) time.Duration { return newGroupWait - min(newGroupWait, g.now().Sub(since)) }
 	switch {

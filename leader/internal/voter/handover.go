@@ -11,13 +11,15 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// This file passes the duties of a voter on to other members, when it closes or its disk is slow (rules G8 and G12).
+// This file passes the duties of a voter on to other members, when it closes or its disk is slow
+// (rules G8 and G12).
 
-// stalledAfter is how long a closing voter waits for the next change of the voters. It is long enough for an election.
+// stalledAfter is how long a closing voter waits for the next change of the voters. It is long
+// enough for an election.
 const stalledAfter = 5 * time.Second
 
-// Leave hands over Raft's leadership and, if another member can take it, the vote. It returns when that is done, when it has
-// stalled, or when ctx ends. It may be called once, from any goroutine.
+// Leave hands over Raft's leadership and, if another member can take it, the vote. It returns when
+// that is done, when it has stalled, or when ctx ends. It may be called once, from any goroutine.
 func (v *Voter) Leave(ctx context.Context) {
 	close(v.leaving)
 	for {
@@ -52,7 +54,8 @@ func (v *Voter) handOver() {
 		return
 	}
 	r, view := v.replica, v.cfg.Roster.View()
-	// A voter does not campaign while it has a change of the voters to apply, so a transfer would time out.
+	// A voter does not campaign while it has a change of the voters to apply, so a transfer would
+	// time out.
 	if r.raft.BasicStatus().LeadTransferee != raft.None || r.succession.isChanging || len(r.conf.VotersOutgoing) > 0 {
 		return
 	}
@@ -65,8 +68,9 @@ func (v *Voter) handOver() {
 	}
 }
 
-// mayInherit reports whether a voter may become the next leader. A voter that has led since this member began to close is
-// probably closing too, and tags that lag would let the leadership go back and forth.
+// mayInherit reports whether a voter may become the next leader. A voter that has led since this
+// member began to close is probably closing too, and tags that lag would let the leadership go back
+// and forth.
 func (v *Voter) mayInherit(t wire.Tag) bool { return !v.haveLed[t.ID] }
 
 // isRelieved reports whether the voter is closing, and has handed over all that it can.
@@ -93,7 +97,8 @@ func (r *replica) hasVote() bool {
 	return slices.Contains(r.conf.Voters, uint64(r.self.ID)) || slices.Contains(r.conf.VotersOutgoing, uint64(r.self.ID))
 }
 
-// hasMajority reports whether more than half of the given voters are running, as far as gossip knows.
+// hasMajority reports whether more than half of the given voters are running, as far as gossip
+// knows.
 func hasMajority(view *roster.View, voters []uint64) bool {
 	present := 0
 	for _, id := range voters {

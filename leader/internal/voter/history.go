@@ -7,11 +7,12 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// maxEndedOfLease keeps a job that runs every minute from displacing the history of all other leases.
+// maxEndedOfLease keeps a job that runs every minute from displacing the history of all other
+// leases.
 const maxEndedOfLease = 8
 
-// A history has the times of the grants during one term of Raft's leader. It is only for display, so it is neither
-// replicated nor saved.
+// A history has the times of the grants during one term of Raft's leader. It is only for display,
+// so it is neither replicated nor saved.
 type history struct {
 	began   time.Time            // began is the start of the term.
 	granted map[uint64]time.Time // granted is keyed by token, and lacks the leases of earlier terms.

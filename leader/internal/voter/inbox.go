@@ -39,7 +39,8 @@ func (r request) decline(outcome wire.Outcome, reason string) {
 	r.reply(wire.Reply{Outcome: outcome, Reason: reason})
 }
 
-// receiveBatches never waits for the voter. Raft copes with lost messages, and gains nothing from old ones.
+// receiveBatches never waits for the voter. Raft copes with lost messages, and gains nothing from
+// old ones.
 func (v *Voter) receiveBatches(ctx context.Context) {
 	for m := range v.cfg.Node.Topic(wire.RaftTopic).Receive(ctx) {
 		b, err := decodeBatch(m.Payload)
@@ -55,7 +56,8 @@ func (v *Voter) receiveBatches(ctx context.Context) {
 	}
 }
 
-// receiveRequests blocks while the voter is busy, so that the node applies backpressure to the senders.
+// receiveRequests blocks while the voter is busy, so that the node applies backpressure to the
+// senders.
 func (v *Voter) receiveRequests(ctx context.Context) {
 	for m := range v.cfg.Node.Topic(wire.RequestTopic).Receive(ctx) {
 		requests, err := requestsIn(m)
@@ -85,7 +87,8 @@ func requestsIn(m selkie.Message) ([]request, error) {
 	return requests, nil
 }
 
-// step passes a batch to Raft. A member without a group joins the first one that addresses it by its identity.
+// step passes a batch to Raft. A member without a group joins the first one that addresses it by
+// its identity.
 func (v *Voter) step(b batch) error {
 	self := v.directory.identity
 	isOurs := v.directory.store != nil && b.to() == self.ID

@@ -21,13 +21,14 @@ import (
 const (
 	batchBytes = 64 << 10 // A batch is full once it reaches this many bytes.
 	laneLength = 16       // This limits the batches queued for one member.
-	// Sending a batch times out after sendTimeout plus its transfer time at slowestRate bytes per second.
+	// Sending a batch times out after sendTimeout plus its transfer time at slowestRate bytes per
+	// second.
 	sendTimeout = time.Second
 	slowestRate = 16 << 10
 )
 
-// A batch is the payload of the Raft topic: the group ID as eight big-endian bytes, and then one or more messages for the same
-// voter, each prefixed with its length as a varint.
+// A batch is the payload of the Raft topic: the group ID as eight big-endian bytes, and then one or
+// more messages for the same voter, each prefixed with its length as a varint.
 type batch struct {
 	group    wire.GroupID
 	messages []*pb.Message
@@ -60,7 +61,8 @@ func decodeBatch(payload []byte) (batch, error) {
 	return b, nil
 }
 
-// isExchanged reports whether voters send each other such a message. Raft trusts the other kinds as local input.
+// isExchanged reports whether voters send each other such a message. Raft trusts the other kinds as
+// local input.
 func isExchanged(m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgSnap,
@@ -70,8 +72,9 @@ func isExchanged(m *pb.Message) bool {
 	return false
 }
 
-// isReadable reports whether the snapshot and the changes of the voters in a message can be decoded. Raft stores them
-// before the replica reads them, and by then a failure would stop the voter.
+// isReadable reports whether the snapshot and the changes of the voters in a message can be
+// decoded. Raft stores them before the replica reads them, and by then a failure would stop the
+// voter.
 func isReadable(m *pb.Message) bool {
 	for _, entry := range m.GetEntries() {
 		if entry.GetType() != pb.EntryConfChangeV2 {
@@ -88,8 +91,8 @@ func isReadable(m *pb.Message) bool {
 	return err == nil
 }
 
-// An outbox sends Raft's messages in order, with one batch on its way to each member. The slower a path is, the more
-// messages share a batch, so slowness causes fewer packets and not more.
+// An outbox sends Raft's messages in order, with one batch on its way to each member. The slower a
+// path is, the more messages share a batch, so slowness causes fewer packets and not more.
 type outbox struct {
 	send    sendFunc
 	dropped *atomic.Uint64
@@ -135,7 +138,8 @@ func (o *outbox) put(to selkie.ID, group wire.GroupID, m *pb.Message) {
 	}
 }
 
-// drain sends the batches of a lane until it is empty. It retries nothing, because Raft repeats the messages that matter.
+// drain sends the batches of a lane until it is empty. It retries nothing, because Raft repeats the
+// messages that matter.
 func (o *outbox) drain(l lane) {
 	for payload := o.take(l); payload != nil; payload = o.take(l) {
 		o.attempt(o.send, l.member, payload)

@@ -53,7 +53,8 @@ func (s *service) isEnding(lease string) bool {
 	return s.expiring[lease] || s.releasing[claim{lease, s.table.HolderOf(lease)}] > 0
 }
 
-// lengthen raises a lease's TTL in the log to Config.Horizon, if a voter on an old release prevented that at grant time.
+// lengthen raises a lease's TTL in the log to Config.Horizon, if a voter on an old release
+// prevented that at grant time.
 func (s *service) lengthen(token uint64) {
 	timing, exists := s.table.Timing(token)
 	_, isGranting := s.granting[timing.Lease]
@@ -66,7 +67,8 @@ func (s *service) lengthen(token uint64) {
 	}
 }
 
-// An instant is a reading of both clocks, because the monotonic one may stop while the machine is suspended.
+// An instant is a reading of both clocks, because the monotonic one may stop while the machine is
+// suspended.
 type instant struct{ monotonic, wall time.Time }
 
 // A memory tracks the renewals that the leader has accepted without writing them to the Raft log.
@@ -77,8 +79,8 @@ type memory struct {
 
 	renewed map[uint64]time.Time // renewed has the arrival of each token's latest renewal.
 	logged  map[uint64]instant   // logged is when each token's latest entry was proposed. No voter applied it earlier.
-	// promised has the longest holder's TTL that this leader has seen enter the log for each token. The
-	// table may only assume one, after a snapshot of an older release (rule G17).
+	// promised has the longest holder's TTL that this leader has seen enter the log for each token.
+	// The table may only assume one, after a snapshot of an older release (rule G17).
 	promised map[uint64]time.Duration
 
 	areAllAble   bool    // All possible leaders renew in memory (G14). This matters for fast takeovers, not safety.
@@ -121,13 +123,15 @@ func (m *memory) renewedAt(token uint64) time.Time {
 	return m.began
 }
 
-// isCovered reports whether the logged TTL lasts at least one holder's TTL from now, so that any next leader honours the lease.
+// isCovered reports whether the logged TTL lasts at least one holder's TTL from now, so that any
+// next leader honours the lease.
 func (m *memory) isCovered(token uint64, timing table.Timing) bool {
 	logged, ok := m.logged[token]
 	return ok && m.since(logged)+timing.Holder < timing.Logged/4*3
 }
 
-// applied records a committed command. granted is zero unless it is a grant, and proposed is zero unless a request caused it.
+// applied records a committed command. granted is zero unless it is a grant, and proposed is zero
+// unless a request caused it.
 func (m *memory) applied(c table.Command, granted uint64, proposed instant) {
 	tokens := c.Tokens
 	switch {
@@ -152,7 +156,8 @@ func (m *memory) forget(token uint64) {
 	delete(m.promised, token)
 }
 
-// checkpoint renews all leases in one entry as soon as any lease is halfway through its TTL in the log.
+// checkpoint renews all leases in one entry as soon as any lease is halfway through its TTL in the
+// log.
 func (m *memory) checkpoint(propose func(table.Command) bool) {
 	for token, logged := range m.logged {
 		if timing, _ := m.table.Timing(token); m.checkpointAt == (instant{}) && m.since(logged) > timing.Logged/2 {

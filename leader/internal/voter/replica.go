@@ -22,7 +22,8 @@ import (
 const (
 	heartbeatTicks = 3
 	electionTicks  = 10 // Raft draws each election timeout from between electionTicks and twice as many.
-	// A snapshot is taken when the log exceeds both minLogBytes and four times the size of the previous snapshot.
+	// A snapshot is taken when the log exceeds both minLogBytes and four times the size of the
+	// previous snapshot.
 	minLogBytes = 16 << 10
 )
 
@@ -42,7 +43,8 @@ type replica struct {
 
 	logBytes, snapshotBytes int
 
-	// These fields are set while the replica leads, from when it has applied all entries of earlier terms.
+	// These fields are set while the replica leads, from when it has applied all entries of earlier
+	// terms.
 	service    *service
 	succession *succession
 	servedTerm uint64
@@ -104,7 +106,8 @@ func (r *replica) epoch() uint64 {
 	return r.table.Epoch()
 }
 
-// abandon stops serving as leader, and tells the senders of pending requests to retry. The replica may be nil.
+// abandon stops serving as leader, and tells the senders of pending requests to retry. The replica
+// may be nil.
 func (r *replica) abandon() {
 	if r.leads() {
 		r.service.abandon()
@@ -128,7 +131,8 @@ func (r *replica) describe(tag *wire.Tag) {
 
 func (r *replica) tick(view *roster.View) {
 	r.gate.observe(view)
-	// A voter that was replaced while it was away never hears of that from Raft, and would campaign forever.
+	// A voter that was replaced while it was away never hears of that from Raft, and would campaign
+	// forever.
 	if r.raft.BasicStatus().Lead == raft.None && view.Group == r.self.Group && view.HasLeader() && !view.IsSeated(r.self.ID) {
 		return
 	}
@@ -149,7 +153,8 @@ func (r *replica) tick(view *roster.View) {
 
 func (r *replica) step(m *pb.Message) error {
 	if m.GetType() == pb.MsgHeartbeat && m.GetTerm() >= r.raft.BasicStatus().GetTerm() {
-		// A heartbeat commits only entries that this voter has confirmed, which it does once they are on its disk.
+		// A heartbeat commits only entries that this voter has confirmed, which it does once they
+		// are on its disk.
 		if last, err := r.store.Log().LastIndex(); err == nil && m.GetCommit() > last {
 			return fmt.Errorf("%w: it has confirmed entry %d, but its log ends at %d", errCopied, m.GetCommit(), last)
 		}
@@ -170,8 +175,9 @@ func (r *replica) checkLeadership() {
 	}
 }
 
-// flush carries out what Raft asks for. Nothing is promised or answered before the disk has it. A leader's messages promise
-// nothing about its own log, so they go first, and the followers write while the leader does.
+// flush carries out what Raft asks for. Nothing is promised or answered before the disk has it. A
+// leader's messages promise nothing about its own log, so they go first, and the followers write
+// while the leader does.
 func (r *replica) flush() error {
 	for r.raft.HasReady() {
 		rd := r.raft.Ready()
@@ -191,7 +197,8 @@ func (r *replica) flush() error {
 		r.raft.Advance(rd)
 		for _, m := range rd.Messages {
 			if m.GetType() == pb.MsgSnap {
-				// The outbox keeps the order, so Raft's next probe finds out whether the snapshot has arrived.
+				// The outbox keeps the order, so Raft's next probe finds out whether the snapshot
+				// has arrived.
 				r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish)
 			}
 		}
@@ -210,7 +217,8 @@ func (r *replica) notify(to selkie.ID, leases []string) {
 	r.outbox.sendOnce(r.cfg.Node.Topic(wire.NoticeTopic).Send, to, wire.Encode(leases))
 }
 
-// isFromLeader reports whether only a leader sends such a message. A leader saved its term and vote before its election.
+// isFromLeader reports whether only a leader sends such a message. A leader saved its term and vote
+// before its election.
 func isFromLeader(m *pb.Message) bool {
 	kind := m.GetType()
 	return kind == pb.MsgApp || kind == pb.MsgSnap || kind == pb.MsgHeartbeat || kind == pb.MsgTimeoutNow

@@ -19,7 +19,8 @@ const (
 	maxBase = 1<<53 - 1<<48
 )
 
-// A service answers requests for leases during one term of Raft's leader, and ends the leases that are not renewed.
+// A service answers requests for leases during one term of Raft's leader, and ends the leases that
+// are not renewed.
 type service struct {
 	raft  *raft.RawNode
 	table *table.Table
@@ -36,7 +37,8 @@ type service struct {
 	offers   map[uint64]offer // offers has the latest offer to give way of each token in the table.
 	memory   *memory
 
-	// These record what is in the log but not yet applied, so that a slow majority does not cause further entries.
+	// These record what is in the log but not yet applied, so that a slow majority does not cause
+	// further entries.
 	granting  map[string]table.Command // granting is keyed by lease.
 	expiring  map[string]bool
 	releasing map[claim]int
@@ -146,7 +148,8 @@ func (s *service) submit(r request, c table.Command) bool {
 
 func (s *service) propose(c table.Command) bool { return s.raft.Propose(wire.Encode(c)) == nil }
 
-// applied handles the result of the command at a log index. before is the lease's holder prior to the command.
+// applied handles the result of the command at a log index. before is the lease's holder prior to
+// the command.
 func (s *service) applied(c table.Command, index uint64, before wire.Holder, reply wire.Reply) {
 	r, isPending := s.pending[c.Serial]
 	s.memory.applied(c, reply.Token, r.proposed)
@@ -181,8 +184,8 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 	s.wake(c.Lease)
 }
 
-// answerReads answers the requests whose ReadIndex a majority has confirmed. The leader applies entries as soon as they are
-// committed, so its table has everything that any holder has been told.
+// answerReads answers the requests whose ReadIndex a majority has confirmed. The leader applies
+// entries as soon as they are committed, so its table has everything that any holder has been told.
 func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status) {
 	describe := sync.OnceValue(func() wire.Status {
 		described := status()

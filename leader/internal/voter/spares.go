@@ -17,8 +17,8 @@ type spares struct {
 	isVacant func(wire.VoterID) bool // isVacant reports whether a voter should be replaced.
 }
 
-// choose returns the best spare that can become a voter. It prefers a zone that has no remaining voter, and picks the spare whose
-// ID is avoid only as a last resort.
+// choose returns the best spare that can become a voter. It prefers a zone that has no remaining
+// voter, and picks the spare whose ID is avoid only as a last resort.
 func (s spares) choose(avoid wire.VoterID) (best roster.Peer, ok bool) {
 	var zones []string
 	for _, seat := range s.seats {
@@ -46,8 +46,8 @@ func (s spares) choose(avoid wire.VoterID) (best roster.Peer, ok bool) {
 	return best, bestRank > 0
 }
 
-// seatFor returns the voter that a peer may replace. The seat is zero if the peer may become an additional voter,
-// because the list has grown.
+// seatFor returns the voter that a peer may replace. The seat is zero if the peer may become an
+// additional voter, because the list has grown.
 func (s spares) seatFor(peer roster.Peer) (wire.Seat, bool) {
 	tag, name := peer.Tag, peer.Member.Name()
 	_, isSeated := s.find(func(seat wire.Seat) bool { return seat.ID == tag.ID })
@@ -57,7 +57,8 @@ func (s spares) seatFor(peer roster.Peer) (wire.Seat, bool) {
 	if len(s.list.Names) == 0 {
 		return s.find(func(seat wire.Seat) bool { return s.isVacant(seat.ID) })
 	}
-	// Only listed names get a vote, one each. Otherwise the listed members could found a second group after losing their data.
+	// Only listed names get a vote, one each. Otherwise the listed members could found a second
+	// group after losing their data.
 	if !slices.Contains(s.list.Names, name) || len(s.view.Named(name)) > 1 {
 		return wire.Seat{}, false
 	}

@@ -15,12 +15,13 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// replaceTicks is how long a voter may be silent before it is replaced. Silence is counted in ticks, so that a leader
-// that was frozen does not blame the others.
+// replaceTicks is how long a voter may be silent before it is replaced. Silence is counted in
+// ticks, so that a leader that was frozen does not blame the others.
 const replaceTicks = int(10 * time.Second / tickInterval)
 
-// A succession replaces voters during one term of Raft's leader. It adds the replacement as a learner, waits until it has caught
-// up, and then swaps it for the voter in one joint change, so the group never shrinks.
+// A succession replaces voters during one term of Raft's leader. It adds the replacement as a
+// learner, waits until it has caught up, and then swaps it for the voter in one joint change, so
+// the group never shrinks.
 type succession struct {
 	raft *raft.RawNode
 	self store.Identity
@@ -55,7 +56,8 @@ func (s *succession) tick(view *roster.View, conf *pb.ConfState, seats []wire.Se
 	pool := spares{list: s.list, group: s.self.Group, seats: seats, view: view}
 	pool.isVacant = func(id wire.VoterID) bool {
 		peer, isPresent := view.Voter(id)
-		// Replace a voter at once if it came back without its data: waiting cannot help, and a rollout may soon wipe the next.
+		// Replace a voter at once if it came back without its data: waiting cannot help, and a
+		// rollout may soon wipe the next.
 		isWiped := !isPresent && slices.ContainsFunc(seats, func(seat wire.Seat) bool {
 			return seat.ID == id && slices.ContainsFunc(view.Named(seat.Name), roster.Peer.TakesPart)
 		})
@@ -72,7 +74,8 @@ func (s *succession) tick(view *roster.View, conf *pb.ConfState, seats []wire.Se
 	}
 }
 
-// promote gives the learner a vote once it has caught up, or removes it if it has failed or is no longer needed.
+// promote gives the learner a vote once it has caught up, or removes it if it has failed or is no
+// longer needed.
 func (s *succession) promote(pool spares, learner wire.VoterID, epoch uint64) {
 	peer, isPresent := pool.view.Voter(learner)
 	seat, hasSeat := pool.seatFor(peer)
@@ -100,7 +103,8 @@ func (s *succession) propose(context []byte, changes ...*pb.ConfChangeSingle) {
 	s.isChanging = s.raft.ProposeConfChange(&pb.ConfChangeV2{Changes: changes, Context: context}) == nil
 }
 
-// heir returns the running voter with the longest log for which isWanted is true, or zero. It can take over soonest.
+// heir returns the running voter with the longest log for which isWanted is true, or zero. It can
+// take over soonest.
 func (s *succession) heir(view *roster.View, isWanted func(wire.Tag) bool) (heir wire.VoterID) {
 	var best uint64
 	s.raft.WithProgress(func(raftID uint64, _ raft.ProgressType, progress tracker.Progress) {

@@ -5,8 +5,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// A tieBreaker shortens the wait after a split vote. Raft would take a second election timeout, during which leases could expire.
-// Only a refused vote starts the wait, so slow answers cause no further campaigns.
+// A tieBreaker shortens the wait after a split vote. Raft would take a second election timeout,
+// during which leases could expire. Only a refused vote starts the wait, so slow answers cause no
+// further campaigns.
 type tieBreaker struct {
 	term        uint64 // term is the latest term in which another voter was a candidate.
 	rivals      int    // rivals counts the other candidates of that term.
@@ -14,7 +15,8 @@ type tieBreaker struct {
 	ticksLeft   int
 }
 
-// observe starts the wait when a rival candidate rejects our vote request. By then the other votes should have arrived.
+// observe starts the wait when a rival candidate rejects our vote request. By then the other votes
+// should have arrived.
 func (t *tieBreaker) observe(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgVote && m.GetTerm() >= t.term:
@@ -39,7 +41,8 @@ func (t *tieBreaker) tick(status raft.BasicStatus, voters int) bool {
 	if t.rivals == voters-1 {
 		t.ticksLeft = 0 // Each voter has voted for itself, so there is no vote to wait for.
 	}
-	// Raft makes a candidate a follower once a majority has rejected it. A single rival has then won, but several may all have lost.
+	// Raft makes a candidate a follower once a majority has rejected it. A single rival has then
+	// won, but several may all have lost.
 	mayAllHaveLost := t.rivals > 1 && status.RaftState == raft.StateFollower && status.Lead == raft.None
 	return t.ticksLeft == 0 && status.GetTerm() == t.term && (status.RaftState == raft.StateCandidate || mayAllHaveLost)
 }

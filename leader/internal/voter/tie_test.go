@@ -44,7 +44,8 @@ func TestEveryKindOfSplitVoteIsRepeatedEarly(t *testing.T) {
 	}
 }
 
-// An election connects voters whose own timeouts never expire, so that only their tieBreakers can repeat a vote.
+// An election connects voters whose own timeouts never expire, so that only their tieBreakers can
+// repeat a vote.
 type election struct {
 	voters  int
 	running []*elector
@@ -99,8 +100,8 @@ func (e *election) tick(t *testing.T) (campaigns int) {
 	return campaigns
 }
 
-// deliver passes messages on until there are no more. Odd voters hear odd ones first, and even voters even ones, which
-// divides the votes.
+// deliver passes messages on until there are no more. Odd voters hear odd ones first, and even
+// voters even ones, which divides the votes.
 func (e *election) deliver(t *testing.T) {
 	t.Helper()
 	distance := func(m *pb.Message) uint64 { return (m.GetFrom() + m.GetTo()) % 2 }

@@ -11,14 +11,15 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A twin is another process that may run on a copy of our directory. id is the identity that the process itself reports.
+// A twin is another process that may run on a copy of our directory. id is the identity that the
+// process itself reports.
 type twin struct {
 	id wire.VoterID
 	at selkie.ID
 }
 
-// askTwin asks a member that advertises our voter ID to confirm the ID. Its tag is no proof, because the tag may be left over
-// from our own previous process at another address.
+// askTwin asks a member that advertises our voter ID to confirm the ID. Its tag is no proof,
+// because the tag may be left over from our own previous process at another address.
 func (v *Voter) askTwin(ctx context.Context, view *roster.View) {
 	id := v.directory.identity.ID
 	twins := view.Active(func(p roster.Peer) bool { return p.Tag.ID == id && p.TakesPart() && !p.Member.Self })
@@ -43,8 +44,8 @@ func (v *Voter) hearTwin(t twin) error {
 	return v.checkTwin(t)
 }
 
-// checkTwin returns errCopied if the twin has our voter ID. Both then discard their Raft state, because either may lack votes or
-// entries that the other has acknowledged.
+// checkTwin returns errCopied if the twin has our voter ID. Both then discard their Raft state,
+// because either may lack votes or entries that the other has acknowledged.
 func (v *Voter) checkTwin(t twin) error {
 	if t.id == 0 || t.id != v.directory.identity.ID {
 		return nil

@@ -1,8 +1,9 @@
-// Package voter runs Raft on a member with a directory, and answers requests for leases while that member leads.
+// Package voter runs Raft on a member with a directory, and answers requests for leases while that
+// member leads.
 //
-// One goroutine, Run, owns all state. A Voter looks after the directory and the tag. While it belongs to a group it has a
-// replica, which drives Raft, and while that replica leads it has a service, which answers lease requests, and a succession,
-// which replaces missing voters.
+// One goroutine, Run, owns all state. A Voter looks after the directory and the tag. While it
+// belongs to a group it has a replica, which drives Raft, and while that replica leads it has a
+// service, which answers lease requests, and a succession, which replaces missing voters.
 package voter
 
 import (
@@ -23,7 +24,8 @@ import (
 const (
 	tickInterval = 100 * time.Millisecond
 	stuckAfter   = 3 * time.Second
-	// queueSize is the capacity, in batches, of each of the voter's queues: one for Raft messages and one for requests.
+	// queueSize is the capacity, in batches, of each of the voter's queues: one for Raft messages
+	// and one for requests.
 	queueSize = 256
 )
 
@@ -37,7 +39,8 @@ type Config struct {
 	// Now and Wall read the monotonic clock and the wall clock.
 	Now, Wall func() time.Time
 	Disk      store.Disk
-	// Horizon is the TTL with which a grant enters the log, so that it can be renewed in memory (rule G16).
+	// Horizon is the TTL with which a grant enters the log, so that it can be renewed in memory
+	// (rule G16).
 	Horizon time.Duration
 }
 
@@ -76,8 +79,9 @@ type Voter struct {
 	turnBegan    atomic.Pointer[time.Time] // turnBegan is nil between turns. It lets Report notice a stuck write.
 }
 
-// New opens the directory, and sets the member's tag. It returns an error if the directory is not meant for this voter.
-// If the directory is damaged or cannot be written, the Report says so instead. The caller must call Run.
+// New opens the directory, and sets the member's tag. It returns an error if the directory is not
+// meant for this voter. If the directory is damaged or cannot be written, the Report says so
+// instead. The caller must call Run.
 func New(cfg Config) (*Voter, error) {
 	v := &Voter{
 		cfg:      cfg,
@@ -191,7 +195,8 @@ func (v *Voter) turn(first func() error) {
 	}
 }
 
-// catchPanic returns a panic of Raft as an error. The voter then starts again from its directory, and the program goes on.
+// catchPanic returns a panic of Raft as an error. The voter then starts again from its directory,
+// and the program goes on.
 func catchPanic(f func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -230,7 +235,8 @@ func (v *Voter) open() error {
 	return v.resume()
 }
 
-// join leaves the present group, if there is one, for another. If seats is empty, so is the log until the leader fills it.
+// join leaves the present group, if there is one, for another. If seats is empty, so is the log
+// until the leader fills it.
 func (v *Voter) join(group wire.GroupID, replaces []wire.GroupID, seats []wire.Seat) error {
 	v.replica.abandon()
 	v.replica = nil
@@ -247,7 +253,8 @@ func (v *Voter) resume() (err error) {
 	return err
 }
 
-// fail stops the voter as a crash would. The directory decides whether it returns under the same identity.
+// fail stops the voter as a crash would. The directory decides whether it returns under the same
+// identity.
 func (v *Voter) fail(err error) {
 	v.stop()
 	v.directory.fail(err, errors.Is(err, store.ErrDamaged) || errors.Is(err, errCopied))

@@ -8,8 +8,9 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// watchers remembers which members wait for which leases, so that they need not ask often. They get a notice and not the
-// lease itself: a contender may have died meanwhile, and counts the TTL from when it asks.
+// watchers remembers which members wait for which leases, so that they need not ask often. They get
+// a notice and not the lease itself: a contender may have died meanwhile, and counts the TTL from
+// when it asks.
 type watchers struct {
 	notify func(to selkie.ID, leases []string) // notify must not block.
 

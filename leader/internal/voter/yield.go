@@ -20,7 +20,8 @@ type offer struct {
 }
 
 // yield records a holder's offer. The known contenders must ask again, because they may have died.
-// A graceful holder learns of an acceptance when it repeats its offer, which it does within its TTL.
+// A graceful holder learns of an acceptance when it repeats its offer, which it does within its
+// TTL.
 func (s *service) yield(r request) {
 	reply := wire.Reply{Outcome: wire.OK}
 	if r.Token != 0 && s.table.Describe(r.Lease).Token == r.Token && !s.evicted[r.Token] {
@@ -31,7 +32,8 @@ func (s *service) yield(r request) {
 	r.reply(reply)
 }
 
-// acceptOffer accepts the recent offer of a lease's holder, if there is one, for a waiting contender.
+// acceptOffer accepts the recent offer of a lease's holder, if there is one, for a waiting
+// contender.
 func (s *service) acceptOffer(lease string, token uint64) {
 	o := s.offers[token]
 	if time.Since(o.made) >= yieldTime {

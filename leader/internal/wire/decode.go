@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// MaxSeats limits every list of the voters of a running group. A group has at most MaxVoters and one learner, and
-	// the rest is room for later releases.
+	// MaxSeats limits every list of the voters of a running group. A group has at most MaxVoters
+	// and one learner, and the rest is room for later releases.
 	MaxSeats = 16
 	// MaxWatchers limits how many (lease, waiting member) pairs the leader tracks.
 	MaxWatchers = 16 * MaxLeases
-	// maxNotice limits the leases in a notice. The leader can wake all watchers twice before it sends its notices: on a
-	// tick, and again when it applies the log.
+	// maxNotice limits the leases in a notice. The leader can wake all watchers twice before it
+	// sends its notices: on a tick, and again when it applies the log.
 	maxNotice = 2 * MaxWatchers
 )
 
@@ -24,8 +24,9 @@ type Outline interface {
 	Check() error
 }
 
-// Decode reads JSON into an outline and then, if that is within its limits, into v. Both must be pointers. An element of
-// two bytes can take hundreds in memory, so a check after decoding would come too late.
+// Decode reads JSON into an outline and then, if that is within its limits, into v. Both must be
+// pointers. An element of two bytes can take hundreds in memory, so a check after decoding would
+// come too late.
 func Decode(data []byte, outline Outline, v any) error {
 	if err := json.Unmarshal(data, outline); err != nil {
 		return err
@@ -36,7 +37,8 @@ func Decode(data []byte, outline Outline, v any) error {
 	return json.Unmarshal(data, v)
 }
 
-// DecodeRequests returns the 1 to MaxBatch requests of a message. The caller must still check each of them.
+// DecodeRequests returns the 1 to MaxBatch requests of a message. The caller must still check each
+// of them.
 func DecodeRequests(payload []byte) ([]Request, error) {
 	n := lengthOf(payload)
 	if n == 0 || n > MaxBatch {

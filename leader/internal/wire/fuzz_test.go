@@ -66,7 +66,8 @@ func keepsLimits(message any) bool {
 	return ok
 }
 
-// isInRange reports whether the fields that a request's operation uses are within the documented limits.
+// isInRange reports whether the fields that a request's operation uses are within the documented
+// limits.
 func isInRange(r Request) bool {
 	hasNames := min(len(r.Lease), len(r.Holder)) >= 1 && max(len(r.Lease), len(r.Holder)) <= MaxName
 	switch r.Op {

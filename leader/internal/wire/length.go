@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// A Length takes the place of a JSON array or object in a first pass over a message, and counts its elements without
-// allocating memory for them. If a field is repeated, its elements add up.
+// A Length takes the place of a JSON array or object in a first pass over a message, and counts its
+// elements without allocating memory for them. If a field is repeated, its elements add up.
 type Length int
 
 // UnmarshalJSON implements [encoding/json.Unmarshaler].
@@ -15,7 +15,8 @@ func (n *Length) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// AtMost returns an error if there are more elements than a limit allows. What names the elements, in the plural.
+// AtMost returns an error if there are more elements than a limit allows. What names the elements,
+// in the plural.
 func (n Length) AtMost(limit int, what string) error {
 	if int(n) > limit {
 		return fmt.Errorf("there are %d %s, but at most %d are allowed", n, what, limit)
@@ -23,8 +24,9 @@ func (n Length) AtMost(limit int, what string) error {
 	return nil
 }
 
-// lengthOf returns the number of elements in a JSON array or object, and zero for other values. For invalid JSON the
-// result has no meaning, but package json rejects such input before it decodes any of it.
+// lengthOf returns the number of elements in a JSON array or object, and zero for other values. For
+// invalid JSON the result has no meaning, but package json rejects such input before it decodes any
+// of it.
 func lengthOf(data []byte) Length {
 	data = bytes.TrimSpace(data)
 	if len(data) < 2 || (data[0] != '[' && data[0] != '{') {

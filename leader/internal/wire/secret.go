@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A holder's secret is a suffix of its name in requests and in the table, so that voters of every release compare it when
-// they compare the name. Only the part before it is ever shown.
+// A holder's secret is a suffix of its name in requests and in the table, so that voters of every
+// release compare it when they compare the name. Only the part before it is ever shown.
 const (
 	secretMark   = " secret="
 	secretLength = 20 // 20 base32 characters hold 100 bits.

@@ -27,7 +27,8 @@ type GroupID uint64
 // A ListID is the hash of a configured list of voters. Zero means that there is no list.
 type ListID uint64
 
-// A List has the sorted names of the only members that may vote. If it is empty, any member with a directory may.
+// A List has the sorted names of the only members that may vote. If it is empty, any member with a
+// directory may.
 type List struct {
 	Names []string
 	ID    ListID
@@ -57,8 +58,8 @@ const (
 	Stopped State = "stopped" // The voter was closed, or cannot use its directory.
 )
 
-// A Tag is what a member that may vote gossips to all others. Tags only help members to find each other, and no lease depends on
-// their being current.
+// A Tag is what a member that may vote gossips to all others. Tags only help members to find each
+// other, and no lease depends on their being current.
 type Tag struct {
 	ID       VoterID   `json:"id,omitzero"`
 	State    State     `json:"state,omitzero"`
@@ -70,8 +71,8 @@ type Tag struct {
 
 	// Term is Raft's term while the member is its leader, and otherwise zero.
 	Term uint64 `json:"term,omitzero"`
-	// Seats are the voters of the group, if the member believes that it is one of them. Of two lists, the one with the
-	// greater Epoch is newer.
+	// Seats are the voters of the group, if the member believes that it is one of them. Of two
+	// lists, the one with the greater Epoch is newer.
 	Seats []Seat `json:"seats,omitzero"`
 	Epoch uint64 `json:"epoch,omitzero"`
 
@@ -81,16 +82,16 @@ type Tag struct {
 	Changes Changes `json:"changes,omitzero"`
 }
 
-// A Level says which features a voter's release supports. All levels write the same commands into the log, so that voters of any
-// release have the same table.
+// A Level says which features a voter's release supports. All levels write the same commands into
+// the log, so that voters of any release have the same table.
 type Level uint8
 
-// LevelEviction is the level of a leader that evicts holders, hides their secrets and publishes Changes. Leaders of
-// release 0.4 have the level 0.
+// LevelEviction is the level of a leader that evicts holders, hides their secrets and publishes
+// Changes. Leaders of release 0.4 have the level 0.
 const LevelEviction Level = 1
 
-// LevelMemory is the level of a voter that, as a leader, renews leases in its memory and knows OpYield. From this level
-// on, voters publish their level also while they do not lead.
+// LevelMemory is the level of a voter that, as a leader, renews leases in its memory and knows
+// OpYield. From this level on, voters publish their level also while they do not lead.
 const LevelMemory Level = 2
 
 // A Pause says why a group grants and renews nothing. It is empty while the group works normally.
@@ -113,11 +114,13 @@ func (p Pause) Reason() string {
 // MaxChanges limits the holders in Changes.
 const MaxChanges = 32
 
-// Changes is a delta that updates a list of holders to log index Index. The list must be at least as recent as index Since.
+// Changes is a delta that updates a list of holders to log index Index. The list must be at least
+// as recent as index Since.
 type Changes struct {
 	Since uint64 `json:"since,omitzero"`
 	Index uint64 `json:"index,omitzero"`
-	// Holders has each lease at most once. A holder without a token stands for a lease that has ended.
+	// Holders has each lease at most once. A holder without a token stands for a lease that has
+	// ended.
 	Holders []Holder `json:"holders,omitzero"`
 }
 
@@ -133,11 +136,13 @@ const MaxReplaces = 8
 // A Charter describes a new group.
 type Charter struct {
 	Seats []Seat `json:"seats"`
-	// Replaces lists the groups that a forced founding has declared dead. Their members join the new group.
+	// Replaces lists the groups that a forced founding has declared dead. Their members join the
+	// new group.
 	Replaces []GroupID `json:"replaces,omitzero"`
 }
 
-// Group returns the identity of the group. It depends only on the charter, so a founding can be repeated safely.
+// Group returns the identity of the group. It depends only on the charter, so a founding can be
+// repeated safely.
 func (c Charter) Group() GroupID {
 	ids := make([]VoterID, len(c.Seats))
 	for i, seat := range c.Seats {

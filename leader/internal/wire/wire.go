@@ -1,6 +1,8 @@
-// Package wire defines what the members of a group tell each other: their tags, requests and replies.
+// Package wire defines what the members of a group tell each other: their tags, requests and
+// replies.
 //
-// All of these are JSON, so that later releases can add fields. Raft's own messages are in package voter.
+// All of these are JSON, so that later releases can add fields. Raft's own messages are in package
+// voter.
 package wire
 
 import (
@@ -13,7 +15,8 @@ import (
 	"unicode/utf8"
 )
 
-// The topics of the module. Raft has its own, so that a flood of requests cannot delay its heartbeats.
+// The topics of the module. Raft has its own, so that a flood of requests cannot delay its
+// heartbeats.
 const (
 	RequestTopic = "selkie.leader"
 	RaftTopic    = "selkie.raft"
@@ -61,7 +64,8 @@ type Request struct {
 	Holder string        `json:"holder,omitzero"`
 	Member string        `json:"member,omitzero"` // Member is the name of the sender, and is only displayed.
 	TTL    time.Duration `json:"ttl,omitzero"`
-	// Watch asks for a notice when the lease is free. With OpStatus, it asks the leader to publish Tag.Changes.
+	// Watch asks for a notice when the lease is free. With OpStatus, it asks the leader to publish
+	// Tag.Changes.
 	Watch  bool     `json:"watch,omitzero"`
 	Token  uint64   `json:"token,omitzero"`
 	Tokens []uint64 `json:"tokens,omitzero"`
@@ -165,9 +169,11 @@ type Reply struct {
 	Tag    Tag      `json:"tag,omitzero"`   // Tag answers OpDescribe.
 	Status Status   `json:"status,omitzero"`
 
-	// Holder is the lease's current holder. It is set with Held, and with an OpEvict or OpRelease whose eviction is under way.
+	// Holder is the lease's current holder. It is set with Held, and with an OpEvict or OpRelease
+	// whose eviction is under way.
 	Holder Holder `json:"holder,omitzero"`
-	// Evicted are the sender's tokens that were refused because of an eviction. With OpRenew, they are also in Lost.
+	// Evicted are the sender's tokens that were refused because of an eviction. With OpRenew, they
+	// are also in Lost.
 	Evicted []uint64 `json:"evicted,omitzero"`
 	// Wanted answers a graceful OpYield. It says that a contender waits for the lease.
 	Wanted bool `json:"wanted,omitzero"`
@@ -187,8 +193,9 @@ type Status struct {
 // MaxEnded limits the length of History.Ended.
 const MaxEnded = 64
 
-// A History says what the leader has seen since its election. A leader of release 0.4 sends none. All durations are ages at the
-// time of the reply, and a grant before the election has the age Span.
+// A History says what the leader has seen since its election. A leader of release 0.4 sends none.
+// All durations are ages at the time of the reply, and a grant before the election has the age
+// Span.
 type History struct {
 	Span  time.Duration   `json:"span"`
 	Ages  []time.Duration `json:"ages,omitzero"` // Ages has an element for each holder in the status.
@@ -203,7 +210,8 @@ type Tenure struct {
 	Expired bool          `json:"expired,omitzero"`
 }
 
-// A Holder says who has a lease. Its name has no secret, unless it comes from a leader of release 0.4.
+// A Holder says who has a lease. Its name has no secret, unless it comes from a leader of release
+// 0.4.
 type Holder struct {
 	Lease  string `json:"lease"`
 	Name   string `json:"name"`
@@ -211,8 +219,8 @@ type Holder struct {
 	Token  uint64 `json:"token"`
 }
 
-// Encode returns the JSON of a value that consists of strings and integers. It leaves HTML characters as they are,
-// because their escapes could make a full table too large for one message.
+// Encode returns the JSON of a value that consists of strings and integers. It leaves HTML
+// characters as they are, because their escapes could make a full table too large for one message.
 func Encode(v any) []byte {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)

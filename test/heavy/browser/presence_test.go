@@ -46,7 +46,8 @@ func TestPageOfThePresenceExample(t *testing.T) {
 	ada.says("messages", markup+": <b>hello")
 	ada.fits("presence")
 
-	// One user leaves by closing the page, and another is on two servers until one of them is killed.
+	// One user leaves by closing the page, and another is on two servers until one of them is
+	// killed.
 	other.do(chromedp.Navigate(third.page + "?name=ada"))
 	ada.says("status", "1 online")
 	ada.says("users", " and ")

@@ -53,8 +53,8 @@ func TestScreenshot(t *testing.T) {
 	assert.Must(t, os.WriteFile(file, png, 0o600))
 }
 
-// newShop starts nine agents in three zones. Unlike those of newCluster they have the default timing,
-// so that the picture shows the times that a user would see. The one called web-1 is asked.
+// newShop starts nine agents in three zones. Unlike those of newCluster they have the default
+// timing, so that the picture shows the times that a user would see. The one called web-1 is asked.
 func newShop(t *testing.T) *cluster {
 	c := &cluster{t, build(t, "./cmd/selkie"), t.TempDir(), make(map[string]process)}
 	t.Setenv("TZ", "UTC")

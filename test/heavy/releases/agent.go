@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// An Agent is a member that keeps its address, key file and data directory from one process to the next.
-// Only the goroutine of the test may start and stop it. While it runs, any goroutine may call its API.
+// An Agent is a member that keeps its address, key file and data directory from one process to the
+// next. Only the goroutine of the test may start and stop it. While it runs, any goroutine may call
+// its API.
 type Agent struct {
 	Name string
 	Addr string

@@ -13,7 +13,8 @@ import (
 
 func TestAnswersAreKept(t *testing.T) { guard(t, "answers", answers, lost) }
 
-// A tour calls every route of an agent, and notes the path and type of each JSON field that it gets.
+// A tour calls every route of an agent, and notes the path and type of each JSON field that it
+// gets.
 type tour struct {
 	t       *testing.T
 	agent   *Agent
@@ -171,8 +172,8 @@ func (r *tour) noteJSON(origin string, text []byte) {
 	r.note(origin+" $", value)
 }
 
-// varying are the ends of paths whose content depends on timing or on addresses. TestJSONFieldsAreKept
-// has their fields.
+// varying are the ends of paths whose content depends on timing or on addresses.
+// TestJSONFieldsAreKept has their fields.
 var varying = []string{
 	".drops", ".refused", ".problems", ".heard", ".last_heard", ".missing", ".using",
 	".lanes", ".findings", ".rollout", ".episodes", ".rows[].rtt_seconds", "/problems $", "/versions $",

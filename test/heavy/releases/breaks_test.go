@@ -25,9 +25,10 @@ func lost(old, current names) (gone []string) {
 	return gone
 }
 
-// guard reads one aspect of each version, and compares each release with the working tree. The breaks
-// must be exactly the lines of testdata/breaks/RELEASE/ASPECT.txt, and none if there is no such file. The versions
-// are read at the same time, because each agent with leases waits 30 seconds before its first grant.
+// guard reads one aspect of each version, and compares each release with the working tree. The
+// breaks must be exactly the lines of testdata/breaks/RELEASE/ASPECT.txt, and none if there is no
+// such file. The versions are read at the same time, because each agent with leases waits 30
+// seconds before its first grant.
 func guard[M ~map[string]V, V any](t *testing.T, aspect string, read func(*testing.T, *Version) M, compare func(old, current M) []string) {
 	t.Parallel()
 	var current M

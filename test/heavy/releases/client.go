@@ -24,7 +24,8 @@ func (a *Agent) socket() agenttest.Socket {
 	return agenttest.Socket(filepath.Join(a.Dir, a.Name+".sock"))
 }
 
-// Get reads the first JSON value at a path into answer, unless that is nil. Any status but 200 is an error.
+// Get reads the first JSON value at a path into answer, unless that is nil. Any status but 200 is
+// an error.
 func (a *Agent) Get(path string, answer any) error { return a.call(http.MethodGet, path, nil, answer) }
 
 // Post sends a request, and reads the answer as Get does.

@@ -15,14 +15,15 @@ import (
 // patience limits each wait. It is long, so that a busy machine fails no test.
 const patience = time.Minute
 
-// Eventually waits until a condition returns nil. After a minute it fails the test with the last error.
+// Eventually waits until a condition returns nil. After a minute it fails the test with the last
+// error.
 func Eventually(t *testing.T, condition func() error) {
 	t.Helper()
 	agenttest.Eventually(t, patience, condition)
 }
 
-// A Cluster is a group of agents with one key. They end with the test, which prints their logs if it
-// failed. Only the goroutine of the test may use it.
+// A Cluster is a group of agents with one key. They end with the test, which prints their logs if
+// it failed. Only the goroutine of the test may use it.
 type Cluster struct {
 	Agents []*Agent
 
@@ -65,8 +66,8 @@ func (c *Cluster) addStopped(v *Version, flags ...string) *Agent {
 	return a
 }
 
-// Join makes all agents join the first, and waits until they are alive. They get no seed, so after a
-// restart they depend on their data directories.
+// Join makes all agents join the first, and waits until they are alive. They get no seed, so after
+// a restart they depend on their data directories.
 func (c *Cluster) Join() {
 	c.t.Helper()
 	request := Object{"seeds": []string{c.Agents[0].Addr}, "timeout_seconds": patience.Seconds()}
@@ -76,7 +77,8 @@ func (c *Cluster) Join() {
 	c.AwaitAlive()
 }
 
-// AwaitAlive waits until each running agent is ready, and lists the present process of each as alive.
+// AwaitAlive waits until each running agent is ready, and lists the present process of each as
+// alive.
 func (c *Cluster) AwaitAlive() {
 	c.t.Helper()
 	for _, a := range c.Agents {

@@ -34,7 +34,8 @@ func writeUntilKilled(a *Agent, name string) (writes []accepted) {
 	}
 }
 
-// The age of a lost write depends on the machine, so it counts only in a long run, which is a measurement.
+// The age of a lost write depends on the machine, so it counts only in a long run, which is a
+// measurement.
 func TestKillOfAllAgents(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, Current, Current, Current)

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// tlsFlags returns the flags for mutual TLS with one self-signed certificate, which all agents share.
+// tlsFlags returns the flags for mutual TLS with one self-signed certificate, which all agents
+// share.
 func tlsFlags(t *testing.T) []string {
 	t.Helper()
 	const peer = "members.example.com"
@@ -47,7 +48,8 @@ func TestServicesAndDrainSurviveAnUpgradeAndADowngrade(t *testing.T) {
 	})
 }
 
-// replaceServers upgrades and then downgrades two agents that offer a service, of which one is drained.
+// replaceServers upgrades and then downgrades two agents that offer a service, of which one is
+// drained.
 func replaceServers(t *testing.T, release *Version, flags []string) {
 	const offer = "selkie.service.web:0.0.0.0:8080"
 	c := NewCluster(t)

@@ -19,7 +19,8 @@ type Event struct {
 	JSON    []byte   `json:"-"` // as the agent sent it
 }
 
-// Events returns the events of all processes of the agent so far. Those of each begin with a snapshot.
+// Events returns the events of all processes of the agent so far. Those of each begin with a
+// snapshot.
 func (a *Agent) Events() []Event {
 	a.events.mu.Lock()
 	defer a.events.mu.Unlock()

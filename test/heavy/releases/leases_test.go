@@ -12,7 +12,8 @@ import (
 
 const leasePath = "/api/v1/leases/job"
 
-// Each voter is replaced while the other two are the majority, so every mix of the versions has to renew the lease.
+// Each voter is replaced while the other two are the majority, so every mix of the versions has to
+// renew the lease.
 func TestLeaseSurvivesAnUpgradeAndADowngrade(t *testing.T) {
 	releases := slices.DeleteFunc(chosenReleases(), func(v *Version) bool { return v.NoLeases })
 	withPeersAmong(t, releases, func(t *testing.T, release *Version) {
@@ -53,7 +54,8 @@ func TestLeaseSurvivesAnUpgradeAndADowngrade(t *testing.T) {
 	})
 }
 
-// acquire waits until an agent has acquired or renewed the lease for a holder, and returns the token.
+// acquire waits until an agent has acquired or renewed the lease for a holder, and returns the
+// token.
 func acquire(t *testing.T, a *Agent, holder string) uint64 {
 	t.Helper()
 	var grant struct{ Token uint64 }
@@ -61,7 +63,8 @@ func acquire(t *testing.T, a *Agent, holder string) uint64 {
 	return grant.Token
 }
 
-// awaitVoters waits until each agent lists all agents as reachable voters, and the lease with a token.
+// awaitVoters waits until each agent lists all agents as reachable voters, and the lease with a
+// token.
 func awaitVoters(t *testing.T, c *Cluster, token uint64) {
 	t.Helper()
 	want := fmt.Sprintf("{[{agent0 true} {agent1 true} {agent2 true}] [{%d}]}", token)
@@ -83,8 +86,8 @@ func awaitVoters(t *testing.T, c *Cluster, token uint64) {
 	}
 }
 
-// checkWatcher checks that a current agent names the holder, whichever release leads. Only the list of all leases needs a
-// current leader, and says so.
+// checkWatcher checks that a current agent names the holder, whichever release leads. Only the list
+// of all leases needs a current leader, and says so.
 func checkWatcher(t *testing.T, a *Agent, token uint64) {
 	t.Helper()
 	for _, path := range []string{leasePath, "/api/v1/leases"} {

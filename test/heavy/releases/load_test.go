@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// A load uses agents in the background. In each step one of them writes to a map, broadcasts, and sends
-// a message and a question to another. The agents must run with --on-query cat.
+// A load uses agents in the background. In each step one of them writes to a map, broadcasts, and
+// sends a message and a question to another. The agents must run with --on-query cat.
 type load struct {
 	t    *testing.T
 	stop func()
@@ -121,8 +121,8 @@ func (l *load) taken() []step {
 	return slices.Clone(l.steps)
 }
 
-// awaitPairs waits until each agent in use has asked each other one again, and reached it with a new
-// broadcast. A single broadcast is not guaranteed to arrive.
+// awaitPairs waits until each agent in use has asked each other one again, and reached it with a
+// new broadcast. A single broadcast is not guaranteed to arrive.
 func (l *load) awaitPairs() {
 	l.t.Helper()
 	start := len(l.taken())

@@ -14,8 +14,8 @@ import (
 
 func TestMetricsAreKept(t *testing.T) { guard(t, "metrics", metrics, lost) }
 
-// metrics returns the names, types and labels of the metrics. It takes the values of labels while the
-// agent is alone, because traffic adds some by chance.
+// metrics returns the names, types and labels of the metrics. It takes the values of labels while
+// the agent is alone, because traffic adds some by chance.
 func metrics(t *testing.T, v *Version) names {
 	found := make(names)
 	c := NewCluster(t)

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// ParserFor returns a parser for package go/packages that drops the bodies of the functions outside of a directory.
-// Checking the types of dependencies in this form is much quicker than compiling them. It causes errors there, which the
-// caller has to ignore.
+// ParserFor returns a parser for package go/packages that drops the bodies of the functions outside
+// of a directory. Checking the types of dependencies in this form is much quicker than compiling
+// them. It causes errors there, which the caller has to ignore.
 func ParserFor(directory string) func(*token.FileSet, string, []byte) (*ast.File, error) {
 	return func(files *token.FileSet, name string, source []byte) (*ast.File, error) {
 		file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)

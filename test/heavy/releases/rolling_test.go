@@ -64,7 +64,8 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 	})
 }
 
-// checkEvents fails the test if an agent ever saw a member down, or one of its processes got a broadcast twice.
+// checkEvents fails the test if an agent ever saw a member down, or one of its processes got a
+// broadcast twice.
 func checkEvents(t *testing.T, a *Agent) {
 	t.Helper()
 	heard := make(map[string]bool)
@@ -84,7 +85,8 @@ func checkEvents(t *testing.T, a *Agent) {
 	}
 }
 
-// In a rolling upgrade, the other members would make up for entries that the data directory has lost.
+// In a rolling upgrade, the other members would make up for entries that the data directory has
+// lost.
 func TestLastMemberKeepsItsEntriesThroughAnUpgrade(t *testing.T) {
 	withEachPeer(t, func(t *testing.T, release *Version) {
 		c := startCluster(t, release, release)

@@ -248,7 +248,8 @@ func (s *scene) ask(moment string, questions []question) {
 	collect()
 }
 
-// pose asks all questions at once, and returns a function that waits for the answers and notes them.
+// pose asks all questions at once, and returns a function that waits for the answers and notes
+// them.
 func (s *scene) pose(moment string, questions []question) (collect func()) {
 	answers := make([]string, len(questions))
 	var asking sync.WaitGroup

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// An ownersProgram is testdata/owners. No route of an agent names owners, so programs beside the agents do.
+// An ownersProgram is testdata/owners. No route of an agent names owners, so programs beside the
+// agents do.
 type ownersProgram struct {
 	t      *testing.T
 	binary string
@@ -50,7 +51,8 @@ func (p *ownersProgram) join(c *Cluster, seed *Agent) {
 	}
 }
 
-// agreedOwners waits until two programs name the same owners, of which there are count, and returns them.
+// agreedOwners waits until two programs name the same owners, of which there are count, and returns
+// them.
 func agreedOwners(t *testing.T, a, b *ownersProgram, count int) (owners []string) {
 	t.Helper()
 	Eventually(t, func() error {
@@ -105,7 +107,8 @@ func TestOlderMembersFollowADrainAndPassOffersOn(t *testing.T) {
 			t.Error("the owners are not those from before the drain")
 		}
 
-		// The server is paused, and the programs are gone, so only the older agent can tell a joiner of the offer.
+		// The server is paused, and the programs are gone, so only the older agent can tell a
+		// joiner of the offer.
 		theirs.kill()
 		ours.kill()
 		awaitTags(t, older, server, offer)

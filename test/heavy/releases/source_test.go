@@ -102,7 +102,8 @@ func TestRoutesAreKept(t *testing.T) { guard(t, "routes", routes, lost) }
 
 var routePattern = regexp.MustCompile(`^(GET|HEAD|POST|PUT|PATCH|DELETE) /\S*$`)
 
-// routes returns the patterns for http.ServeMux in the source. TestAnswersAreKept checks that they are served.
+// routes returns the patterns for http.ServeMux in the source. TestAnswersAreKept checks that they
+// are served.
 func routes(t *testing.T, v *Version) names {
 	found := make(names)
 	for _, p := range source(t, v) {

@@ -99,7 +99,8 @@ func (t table) String() string {
 	return text.String()
 }
 
-// judge complains of each difference that is not intended, and of each intended one that is missing.
+// judge complains of each difference that is not intended, and of each intended one that is
+// missing.
 func judge(old, current table, intended names) (complaints []string) {
 	found := make(names)
 	for row, answer := range current {

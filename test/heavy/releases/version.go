@@ -1,5 +1,6 @@
-// Package releases runs real agents of the releases and of the working tree, for tests. Its own tests
-// check that the working tree breaks nothing that a release offered: see docs/internals/releasing.md.
+// Package releases runs real agents of the releases and of the working tree, for tests. Its own
+// tests check that the working tree breaks nothing that a release offered: see
+// docs/internals/releasing.md.
 //
 // It needs Linux, and the history of the repository.
 package releases
@@ -86,8 +87,9 @@ func (v *Version) build() error {
 	return err
 }
 
-// buildFlags returns the flags for each go command that compiles the version. The packages of a release are not
-// optimised, which saves a third of the time to compile them. Those of the working tree are in the build cache anyway.
+// buildFlags returns the flags for each go command that compiles the version. The packages of a
+// release are not optimised, which saves a third of the time to compile them. Those of the working
+// tree are in the build cache anyway.
 func (v *Version) buildFlags() []string {
 	flags := []string{"-buildvcs=false"}
 	if v != Current {

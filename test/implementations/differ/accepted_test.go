@@ -138,7 +138,8 @@ func (p plan) ackTime() time.Duration {
 	return d
 }
 
-// longestSuspicion returns our timeout for a suspicion that nobody confirms, among at most ten members.
+// longestSuspicion returns our timeout for a suspicion that nobody confirms, among at most ten
+// members.
 func (p plan) longestSuspicion() time.Duration {
 	c := p.config()
 	return p.pace().probe * time.Duration(max(c.SuspicionMult, 1)*max(c.SuspicionMaxTimeoutMult, 1))

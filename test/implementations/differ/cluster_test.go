@@ -26,8 +26,8 @@ type cluster struct {
 
 	otherClusters int // that have taken over an address
 
-	// mu guards the fields below, and those of processes and rounds that change. Nothing sleeps or calls a
-	// library under it.
+	// mu guards the fields below, and those of processes and rounds that change. Nothing sleeps or
+	// calls a library under it.
 	mu        sync.Mutex
 	processes []*process // all that ever ran
 	members   []*process // the latest of each name
@@ -142,7 +142,8 @@ func (c *cluster) latest() (all []*process) {
 	return all
 }
 
-// restore undoes the last step as an operator would, and reports whether all members then know each other.
+// restore undoes the last step as an operator would, and reports whether all members then know each
+// other.
 func (c *cluster) restore() bool {
 	for isBusy := true; isBusy; { // a backlog belongs to its own step
 		if c.locked(func() { isBusy = c.handling > 0 }); isBusy {

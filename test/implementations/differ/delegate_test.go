@@ -20,8 +20,9 @@ const (
 	ackPayload       method = "AckPayload"
 	notifyPing       method = "NotifyPingComplete"
 
-	// The original calls these two under a mutex. Virtual time stands still while a goroutine waits for a
-	// mutex, so a sleep would never end. They are slow for ours only, which favours the original.
+	// The original calls these two under a mutex. Virtual time stands still while a goroutine waits
+	// for a mutex, so a sleep would never end. They are slow for ours only, which favours the
+	// original.
 	notifyEvent method = "EventDelegate"
 	notifyAlive method = "NotifyAlive"
 )

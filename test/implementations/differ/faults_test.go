@@ -110,7 +110,8 @@ func (r *round) depart(victim *process) {
 	victim.stop()
 }
 
-// leave ends a member and its machine. A goodbye counts as lost if it has not come three probe intervals later.
+// leave ends a member and its machine. A goodbye counts as lost if it has not come three probe
+// intervals later.
 func (r *round) leave(victim *process) {
 	for _, p := range r.survivors {
 		r.expect(lostDeaths, lateGoodbye, time.Now(), func() bool { return !p.lists(victim.name) })

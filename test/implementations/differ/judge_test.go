@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// One run is noise, so a suspicion has a score over pairs of runs. It is dropped at 0, and is a difference at
-// proven. If both sides are alike, a pair is as often better as worse. The score then gets there with a
-// probability below 1.618^-16, or 1 in 2,000, even if no pair is within the margin; if half are, below 1 in 10^8.
+// One run is noise, so a suspicion has a score over pairs of runs. It is dropped at 0, and is a
+// difference at proven. If both sides are alike, a pair is as often better as worse. The score then
+// gets there with a probability below 1.618^-16, or 1 in 2,000, even if no pair is within the
+// margin; if half are, below 1 in 10^8.
 const (
 	worse     = 2  // ours is worse than the original by more than the margin
 	better    = -4 // the reverse
@@ -92,7 +93,8 @@ func judge(open []suspicion, p pace, run func(kind) (outcome, error)) (differenc
 	return differences, nil
 }
 
-// convictions returns how often in some trials ours is found worse, if a member dies with a chance in each run.
+// convictions returns how often in some trials ours is found worse, if a member dies with a chance
+// in each run.
 func convictions(trials int, ours, theirs float64) (n int) {
 	r := rand.New(rand.NewPCG(1, 1))
 	chance := map[kind]float64{selkie: ours, original: theirs}

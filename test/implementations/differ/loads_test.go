@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A load is what programs do during a step. Only what survivors tell each other has to arrive, and the last
-// broadcast of a member that leaves.
+// A load is what programs do during a step. Only what survivors tell each other has to arrive, and
+// the last broadcast of a member that leaves.
 type load string
 
 const (
@@ -22,7 +22,8 @@ const (
 
 var loads = []load{idle, updates, messages, broadcasts, backlog, joins}
 
-// mostUpdaters is how many members call UpdateNode. All but the last call of each are replaced, and succeed.
+// mostUpdaters is how many members call UpdateNode. All but the last call of each are replaced, and
+// succeed.
 const mostUpdaters = 3
 
 // The load of broadcasts has so many senders at most, and so many broadcasts of each.

@@ -54,7 +54,8 @@ func (p *process) route(addr string) (to *process) {
 	return to
 }
 
-// pauseLeft returns for how long the process stays paused. Its timers go on, but nothing gets in or out.
+// pauseLeft returns for how long the process stays paused. Its timers go on, but nothing gets in or
+// out.
 func (p *process) pauseLeft() (d time.Duration) {
 	p.locked(func() { d = max(time.Until(p.resumes), 0) })
 	return d

@@ -60,8 +60,8 @@ func (r *round) call(timeout time.Duration, f func() error) {
 	})
 }
 
-// play runs the step until all that is expected has happened, or for at most 60 probe intervals after its fault.
-// A survivor with bad health needs 8 more for each member that has crashed.
+// play runs the step until all that is expected has happened, or for at most 60 probe intervals
+// after its fault. A survivor with bad health needs 8 more for each member that has crashed.
 func (r *round) play() (result tally) {
 	r.do(r.inflict)
 	r.do(r.work)

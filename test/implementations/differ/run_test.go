@@ -14,7 +14,8 @@ import (
 // pass lets virtual time pass.
 func pass(d time.Duration) { time.Sleep(d) }
 
-// An outcome has the tally of each step. It ends before a step for which the cluster could not be restored.
+// An outcome has the tally of each step. It ends before a step for which the cluster could not be
+// restored.
 type outcome []tally
 
 // run runs a plan once. The function trace gets its events.
@@ -67,8 +68,9 @@ func (p *process) isStarted() (yes bool) {
 
 var errHangs = errors.New("virtual time stands still: a goroutine spins, or waits for a mutex whose holder sleeps")
 
-// guard runs f in virtual time. It abandons f if that time does not advance for a patience of real time, and
-// returns an error too if f leaves goroutines behind. It looks at the clock in steps that begin at a tick.
+// guard runs f in virtual time. It abandons f if that time does not advance for a patience of real
+// time, and returns an error too if f leaves goroutines behind. It looks at the clock in steps that
+// begin at a tick.
 func guard(t *testing.T, patience, tick time.Duration, f func()) error {
 	var ticks atomic.Int64
 	done := make(chan error, 1)

@@ -17,8 +17,9 @@ var (
 	traced    = flag.String("trace", "", "with -v, print the events of one run of this kind (original, selkie or mixed), and judge nothing")
 )
 
-// fixedSeeds are cheap, and the last four have found faults: a Leave that overran its timeout, a Join that failed
-// with slow delegates, merged clusters, and overlapping calls of UpdateNode that failed. A change of draw needs others.
+// fixedSeeds are cheap, and the last four have found faults: a Leave that overran its timeout, a
+// Join that failed with slow delegates, merged clusters, and overlapping calls of UpdateNode that
+// failed. A change of draw needs others.
 var fixedSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 8, 15, 16, 22, 23}
 
 func chosenSeeds() (all []uint64) {

@@ -17,14 +17,16 @@ func (v *validator) admin(_ context.Context, p *plan) error {
 	if err := v.adminEndpoint(p); err != nil {
 		return v.set.blameAdminVariable(err)
 	}
-	// Do not warn about the environment variable, which may be meant for CLI commands in the same shell.
+	// Do not warn about the environment variable, which may be meant for CLI commands in the same
+	// shell.
 	if v.set.tokenFile != "" && p.admin.Network != "tcp" && !v.set.isFromEnvironment("admin-token-file") {
 		v.warn(v.set.called("admin-token-file") + " has no effect without --admin http://host:port")
 	}
 	return nil
 }
 
-// blameAdminVariable adds a hint to an error of the admin endpoint, because people export SELKIE_ADMIN for commands.
+// blameAdminVariable adds a hint to an error of the admin endpoint, because people export
+// SELKIE_ADMIN for commands.
 func (s *settings) blameAdminVariable(err error) error {
 	if !s.isFromEnvironment("admin") {
 		return err

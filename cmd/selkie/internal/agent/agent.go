@@ -1,5 +1,5 @@
-// Package agent runs a member in a process of its own: its settings, keys, hooks and signals, and the
-// routes that it adds to the admin API.
+// Package agent runs a member in a process of its own: its settings, keys, hooks and signals, and
+// the routes that it adds to the admin API.
 package agent
 
 import (
@@ -71,8 +71,8 @@ type agent struct {
 	reloadErr atomic.Pointer[error]    // reloadErr is the result of the latest reload.
 }
 
-// Run runs an agent until ctx ends or it is told to leave. flags are those of [Flags], after parsing. It
-// handles the signals of the process, and ends the process if leaving hangs.
+// Run runs an agent until ctx ends or it is told to leave. flags are those of [Flags], after
+// parsing. It handles the signals of the process, and ends the process if leaving hangs.
 func Run(ctx context.Context, flags *pflag.FlagSet, in io.Reader, out, err io.Writer) error {
 	g := &agent{in: in, out: out, err: err, flags: givenFlags(flags), left: make(chan struct{}, 1)}
 	return g.run(ctx)
@@ -155,7 +155,8 @@ func (g *agent) open(ctx context.Context, cfg *selkie.Config) error {
 	return nil
 }
 
-// handlerEnv returns the environment variables with which the commands of a handler reach this agent.
+// handlerEnv returns the environment variables with which the commands of a handler reach this
+// agent.
 func (g *agent) handlerEnv() []string {
 	env := []string{"SELKIE_ADMIN=" + g.admin.named.String()}
 	if file := cmp.Or(g.tokens.filePath(), g.set.tokenFile); g.admin.http != nil && file != "" && !safefile.IsStream(file) {
@@ -216,7 +217,8 @@ func (g *agent) prepareServices(cfg *selkie.Config) error {
 	return nil
 }
 
-// startServices announces the services through the running node, sets up draining, and starts answering DNS queries.
+// startServices announces the services through the running node, sets up draining, and starts
+// answering DNS queries.
 func (g *agent) startServices() {
 	g.announcer.attach(g.node)
 	if err := removeHandover(g.set.dataDir); err != nil {

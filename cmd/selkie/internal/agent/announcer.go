@@ -21,7 +21,8 @@ type offerer interface {
 	SetServices([]selkie.Service) error
 }
 
-// An announcer publishes the configured, registered and leased services, and marks drained ones. It is safe for concurrent use.
+// An announcer publishes the configured, registered and leased services, and marks drained ones. It
+// is safe for concurrent use.
 type announcer struct {
 	log *slog.Logger
 
@@ -35,8 +36,8 @@ type announcer struct {
 	isPartial bool // Some services did not fit into the tags.
 }
 
-// A source is where services come from. If several sources have the same instance, the first wins, but the instance still gets
-// the fencing token of its lease.
+// A source is where services come from. If several sources have the same instance, the first wins,
+// but the instance still gets the fencing token of its lease.
 type source int
 
 const (
@@ -80,7 +81,8 @@ func (a *announcer) replace(from source, services []selkie.Service) error {
 	return nil
 }
 
-// update replaces the services of a source after a change of health, which cannot be refused. It reports whether all fit.
+// update replaces the services of a source after a change of health, which cannot be refused. It
+// reports whether all fit.
 func (a *announcer) update(from source, services []selkie.Service) (isWhole bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -106,7 +108,8 @@ func (a *announcer) drain(name, reason string) error {
 	return nil
 }
 
-// isDrained reports whether a service is drained. It fails for one that is neither drained nor offered.
+// isDrained reports whether a service is drained. It fails for one that is neither drained nor
+// offered.
 func (a *announcer) isDrained(name string) (bool, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -125,8 +128,8 @@ func (a *announcer) hasDrain(services []selkie.Service) bool {
 	})
 }
 
-// follow records the services in a request for a lease. If such a service is also configured or registered, it keeps its check,
-// and from now on is offered only while the lease is held.
+// follow records the services in a request for a lease. If such a service is also configured or
+// registered, it keeps its check, and from now on is offered only while the lease is held.
 func (a *announcer) follow(claimed []selkie.Service) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -172,7 +175,8 @@ func (a *announcer) services() []selkie.Service {
 	return a.merged()
 }
 
-// unseen returns warnings that the member's tags cannot show: a drained service has no instance, or the tags are full.
+// unseen returns warnings that the member's tags cannot show: a drained service has no instance, or
+// the tags are full.
 func (a *announcer) unseen() (all []api.Warning) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -194,7 +198,8 @@ func (a *announcer) servicesOf(from source) []selkie.Service {
 	return a.sources[from]
 }
 
-// An instanceKey identifies an instance. addr has only a port if the instance uses this member's IP address.
+// An instanceKey identifies an instance. addr has only a port if the instance uses this member's IP
+// address.
 type instanceKey struct {
 	name string
 	addr netip.AddrPort
@@ -241,8 +246,8 @@ func (a *announcer) publish(services []selkie.Service) error {
 	return err
 }
 
-// publishWhatFits leaves out services if the tags are full, because other members must not go on using a failing service. It
-// ignores other errors, which mean that the node has left.
+// publishWhatFits leaves out services if the tags are full, because other members must not go on
+// using a failing service. It ignores other errors, which mean that the node has left.
 func (a *announcer) publishWhatFits() {
 	err := a.publish(a.merged())
 	if errors.Is(err, swim.ErrTooBig) {
@@ -261,7 +266,8 @@ func (a *announcer) publishWhatFits() {
 	}
 }
 
-// withShortFailures truncates the failure messages, so that as many instances as possible fit into the tags.
+// withShortFailures truncates the failure messages, so that as many instances as possible fit into
+// the tags.
 func withShortFailures(services []selkie.Service) []selkie.Service {
 	for i, s := range services {
 		services[i].Failure = fmt.Sprintf("%.20s", s.Failure)
@@ -269,8 +275,9 @@ func withShortFailures(services []selkie.Service) []selkie.Service {
 	return services
 }
 
-// addTo adds the services to a node's initial tags, so that no member sees the node without its services. If they might exceed
-// the metadata limit, it returns tags unchanged, and attach announces the services later.
+// addTo adds the services to a node's initial tags, so that no member sees the node without its
+// services. If they might exceed the metadata limit, it returns tags unchanged, and attach
+// announces the services later.
 func (a *announcer) addTo(tags map[string]string, name string) map[string]string {
 	const overhead, drainSize = 8, 2 * servicetag.MaxReason // These are the extra bytes of each tag, and the room for a drain.
 	var offers []servicetag.Offer

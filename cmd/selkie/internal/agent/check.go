@@ -22,8 +22,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Check returns the error with which [Run] would fail to start, but ignores ports, sockets and directories that another agent is
-// using. It changes nothing, and writes warnings to w.
+// Check returns the error with which [Run] would fail to start, but ignores ports, sockets and
+// directories that another agent is using. It changes nothing, and writes warnings to w.
 func Check(ctx context.Context, flags *pflag.FlagSet, w io.Writer) error {
 	set, err := loadSettings(givenFlags(flags), osEnvironment())
 	if err != nil {
@@ -38,8 +38,9 @@ func Check(ctx context.Context, flags *pflag.FlagSet, w io.Writer) error {
 	return v.foreseeStart(ctx, p)
 }
 
-// validateAhead validates the settings for a reload or for --check-config. It also predicts the errors that a start would get
-// from opening its sockets and its directory, unless the running agent has them open already.
+// validateAhead validates the settings for a reload or for --check-config. It also predicts the
+// errors that a start would get from opening its sockets and its directory, unless the running
+// agent has them open already.
 func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	v.isAhead = true
 	p, err := v.validate(ctx)
@@ -74,7 +75,8 @@ func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	return p, nil
 }
 
-// canBind reports whether a socket can bind to ip. Linux can be configured to allow non-local addresses.
+// canBind reports whether a socket can bind to ip. Linux can be configured to allow non-local
+// addresses.
 func (v *validator) canBind(ip netip.Addr) bool {
 	family := "ipv6"
 	if ip.Is4() {

@@ -14,14 +14,15 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// A checkTiming says how often a check runs, for how long, and how many failures in a row make the service unusable. A zero field
-// stands for its default.
+// A checkTiming says how often a check runs, for how long, and how many failures in a row make the
+// service unusable. A zero field stands for its default.
 type checkTiming struct {
 	interval, timeout time.Duration
 	failures          int
 }
 
-// withDefaults fills in the zero fields. interval is --check-interval, and the timeout defaults to the check's own interval.
+// withDefaults fills in the zero fields. interval is --check-interval, and the timeout defaults to
+// the check's own interval.
 func (t checkTiming) withDefaults(interval time.Duration) checkTiming {
 	interval = cmp.Or(t.interval, interval)
 	return checkTiming{interval, cmp.Or(t.timeout, interval), cmp.Or(t.failures, 2)}
@@ -29,7 +30,8 @@ func (t checkTiming) withDefaults(interval time.Duration) checkTiming {
 
 func isCheckTime(d time.Duration) bool { return d >= 10*time.Millisecond && d <= 24*time.Hour }
 
-// addCheckOptions applies the values of --check-option. The caller prefixes any error with the setting's name.
+// addCheckOptions applies the values of --check-option. The caller prefixes any error with the
+// setting's name.
 func addCheckOptions(offers map[string]offer, values []string) error {
 	given := make(map[string]bool)
 	for _, value := range values {

@@ -26,7 +26,8 @@ func (v *validator) foreseePorts(p, open *plan) error {
 	return nil
 }
 
-// foreseePort fails if this user may not bind a port. A port in use only causes a warning, because it may be free later.
+// foreseePort fails if this user may not bind a port. A port in use only causes a warning, because
+// it may be free later.
 func (v *validator) foreseePort(p *plan, at netip.AddrPort) error {
 	if at.Port() == 0 {
 		return nil

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// tryBind asks the system whether a TCP socket may bind to an address, because that depends on capabilities, kernel settings and
-// security modules. The socket never listens, so it steals no connections from a running agent.
+// tryBind asks the system whether a TCP socket may bind to an address, because that depends on
+// capabilities, kernel settings and security modules. The socket never listens, so it steals no
+// connections from a running agent.
 func tryBind(at netip.AddrPort) error {
 	family, port := syscall.AF_INET6, int(at.Port())
 	var addr syscall.Sockaddr = &syscall.SockaddrInet6{Port: port, Addr: at.Addr().As16()}

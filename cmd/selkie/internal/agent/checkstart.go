@@ -20,7 +20,8 @@ import (
 	"github.com/selkie-go/selkie/internal/statefile"
 )
 
-// foreseeStart gives --check-config the warnings and errors that a start would meet after validating its settings.
+// foreseeStart gives --check-config the warnings and errors that a start would meet after
+// validating its settings.
 func (v *validator) foreseeStart(ctx context.Context, p *plan) error {
 	p.logRisks(v.log)
 	if at, err := netip.ParseAddrPort(p.admin.Addr); err == nil && at.Port() != 0 && at.Port() == p.dns.Port() && overlap(at.Addr(), p.dns.Addr()) {
@@ -105,7 +106,8 @@ func (v *validator) foreseeSeeds(ctx context.Context, p *plan) {
 	}
 }
 
-// foreseeSource returns the seeds of a source. listed has the seeds of each file that the validator has read.
+// foreseeSource returns the seeds of a source. listed has the seeds of each file that the validator
+// has read.
 func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource, listed map[string][]string) []string {
 	_, isCommand := input.CutKeyword(source.Name, "exec=")
 	path, isFile := input.CutKeyword(source.Name, "file=")
@@ -128,7 +130,8 @@ func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource,
 	return found
 }
 
-// A rehearsalHandler forwards the log of the in-memory node that tests the settings, minus duplicate certificate warnings.
+// A rehearsalHandler forwards the log of the in-memory node that tests the settings, minus
+// duplicate certificate warnings.
 type rehearsalHandler struct{ slog.Handler }
 
 func (h rehearsalHandler) Handle(ctx context.Context, r slog.Record) error {

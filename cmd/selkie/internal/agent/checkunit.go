@@ -21,8 +21,9 @@ const (
 	runtimeUnits = "/run/systemd/system"
 )
 
-// CheckUnit lets systemd run --check-config in a temporary copy of selkie.service, and writes its output to w. The check
-// thus has the user, variables, credentials and sandbox of the service, including those of its drop-in files.
+// CheckUnit lets systemd run --check-config in a temporary copy of selkie.service, and writes its
+// output to w. The check thus has the user, variables, credentials and sandbox of the service,
+// including those of its drop-in files.
 func CheckUnit(ctx context.Context, w io.Writer) error {
 	if os.Geteuid() != 0 {
 		return exit.Errorf(exit.Usage, "--check-unit needs root: run it with sudo")
@@ -60,7 +61,8 @@ func CheckUnit(ctx context.Context, w io.Writer) error {
 	return fmt.Errorf("systemd could not run the agent as %s describes it: see 'journalctl -u %s'", unitName, name)
 }
 
-// runOnce runs a unit to its end. If it fails, systemd is made to forget it, and code is the exit code of its process.
+// runOnce runs a unit to its end. If it fails, systemd is made to forget it, and code is the exit
+// code of its process.
 func runOnce(ctx context.Context, name string) (code int, err error) {
 	if _, err = systemctl(ctx, "start", name); err == nil {
 		return exit.Done, nil
@@ -89,14 +91,16 @@ func systemctl(ctx context.Context, args ...string) (string, error) {
 var (
 	unitComment  = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n`)
 	agentCommand = regexp.MustCompile(`^-?(\S*/)?selkie\s+agent(\s|$)`)
-	// lifecycle matches the settings that would make the copy run other commands, stay active or touch the real service.
+	// lifecycle matches the settings that would make the copy run other commands, stay active or
+	// touch the real service.
 	lifecycle = regexp.MustCompile(`^(Exec(Condition|Start|Reload|Stop)\w*|Restart\w*|Standard\w+|\w*Action|Type|RemainAfterExit|` +
 		`SuccessExitStatus|WatchdogSec|RuntimeMaxSec|PIDFile|BusName|Sockets)$`)
 	// ownName replaces the specifiers that would otherwise stand for the name of the copy.
 	ownName = strings.NewReplacer("%%", "%%", "%n", unitName, "%N", "selkie", "%p", "selkie")
 )
 
-// checkingUnit returns a unit that checks the settings of another, which is given as 'systemctl cat' prints it.
+// checkingUnit returns a unit that checks the settings of another, which is given as 'systemctl
+// cat' prints it.
 func checkingUnit(unit, output string) (string, error) {
 	var section, start string
 	var isDynamic, hasUser bool

@@ -14,11 +14,11 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// This file explains how a line of the configuration file has to be written. Its examples use the value that the user
-// wrote, so that copying one does not change the meaning.
+// This file explains how a line of the configuration file has to be written. Its examples use the
+// value that the user wrote, so that copying one does not change the meaning.
 
-// howToWrite explains the type of a setting. written is the value that the user gave it, or empty. There is no
-// example if the meaning of that value is not clear.
+// howToWrite explains the type of a setting. written is the value that the user gave it, or empty.
+// There is no example if the meaning of that value is not clear.
 func howToWrite(setting, written string) string {
 	flag := fileFlag(setting)
 	what, example := "a string in quotes", quoted(written)
@@ -76,7 +76,8 @@ func quoted(value string) string {
 	return strconv.Quote(cmp.Or(value, "..."))
 }
 
-// scalarOf returns the text of a value, or of the only element of a list. It is empty for anything else.
+// scalarOf returns the text of a value, or of the only element of a list. It is empty for anything
+// else.
 func scalarOf(value *unstable.Node) string {
 	if value.Kind != unstable.Array {
 		return string(value.Data)
@@ -87,7 +88,8 @@ func scalarOf(value *unstable.Node) string {
 	return ""
 }
 
-// valueInLine returns the value in a line that is not valid TOML, such as "name: bob", if it is a plain one.
+// valueInLine returns the value in a line that is not valid TOML, such as "name: bob", if it is a
+// plain one.
 func valueInLine(line string) string {
 	at := strings.IndexAny(line, "=:")
 	value := input.Bare(line[at+1:])

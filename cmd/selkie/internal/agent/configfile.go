@@ -30,8 +30,8 @@ func readConfig(path string) (layer, error) {
 	return parseConfig(path, text)
 }
 
-// A configReader reads the file of --config in one pass, and stops at the first mistake. It uses the low-level TOML parser,
-// because the decoder does not report line numbers.
+// A configReader reads the file of --config in one pass, and stops at the first mistake. It uses
+// the low-level TOML parser, because the decoder does not report line numbers.
 type configReader struct {
 	layer
 	path   string
@@ -43,8 +43,8 @@ type configReader struct {
 	tagLines      map[string]int
 }
 
-// parseConfig reads the text of the file at path. The settings have the names of the flags, except for
-// the table tags.
+// parseConfig reads the text of the file at path. The settings have the names of the flags, except
+// for the table tags.
 func parseConfig(path string, saved []byte) (layer, error) {
 	text, err := input.Text(saved)
 	if err != nil {
@@ -126,8 +126,8 @@ func (r *configReader) inlineTags(table *unstable.Node) error {
 	return nil
 }
 
-// tagOfTable reads a line below [tags]. A setting that is appended to the file ends up there by mistake. But a tag may have the
-// name of a setting, so a string value gets only a warning.
+// tagOfTable reads a line below [tags]. A setting that is appended to the file ends up there by
+// mistake. But a tag may have the name of a setting, so a string value gets only a warning.
 func (r *configReader) tagOfTable(key []string, value *unstable.Node) error {
 	if name := strings.ReplaceAll(key[0], "_", "-"); len(key) == 1 && fileFlag(name) != nil && !isUsualTag(name, value) {
 		said := key[0] + " is below [tags], so it is a tag and not the setting: move it above [tags]"
@@ -139,7 +139,8 @@ func (r *configReader) tagOfTable(key []string, value *unstable.Node) error {
 	return r.tag(key, value)
 }
 
-// isUsualTag reports whether a line is an ordinary tag, like service = "web", that only shares its name with a setting.
+// isUsualTag reports whether a line is an ordinary tag, like service = "web", that only shares its
+// name with a setting.
 func isUsualTag(name string, value *unstable.Node) bool {
 	return (name == "service" || name == "check") && value.Kind == unstable.String && !bytes.Contains(value.Data, []byte("="))
 }
@@ -161,7 +162,8 @@ func (r *configReader) tag(key []string, value *unstable.Node) error {
 	return nil
 }
 
-// explainSyntax moves the reader to the line of a parse error, and adds the setting's correct syntax to the error.
+// explainSyntax moves the reader to the line of a parse error, and adds the setting's correct
+// syntax to the error.
 func (r *configReader) explainSyntax(err error) error {
 	text := r.parser.Data()
 	if wrong, ok := errors.AsType[*unstable.ParserError](err); ok && wrong.Highlight != nil {
@@ -214,7 +216,8 @@ func fileSettings() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return fileFlag(name) == nil })
 }
 
-// flagValues returns a value of the file as the values of a flag. It is not ok if the type is wrong.
+// flagValues returns a value of the file as the values of a flag. It is not ok if the type is
+// wrong.
 func flagValues(flag *pflag.Flag, value *unstable.Node) (values []string, ok bool) {
 	text := string(value.Data)
 	switch flag.Value.Type() {

@@ -19,7 +19,8 @@ const (
 	diskTestTime = 5 * time.Second
 )
 
-// A diskTest writes a file to the data directory on request. Only one test runs at a time, because a disk may hang.
+// A diskTest writes a file to the data directory on request. Only one test runs at a time, because
+// a disk may hang.
 type diskTest struct {
 	dir     string
 	write   func(path string) error

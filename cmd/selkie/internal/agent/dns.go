@@ -69,8 +69,8 @@ func overlap(a, b netip.Addr) bool {
 	return a == b || ((a.IsUnspecified() || b.IsUnspecified()) && a.Is4() == b.Is4())
 }
 
-// A dnsService is the name server of an agent. Its port is open before the node starts, so that an agent that cannot bind the
-// port does not disturb the cluster.
+// A dnsService is the name server of an agent. Its port is open before the node starts, so that an
+// agent that cannot bind the port does not disturb the cluster.
 type dnsService struct {
 	*nameserver.Server
 	node *awaitedNode
@@ -93,7 +93,8 @@ func openDNS(p *plan, log *slog.Logger) (*dnsService, error) {
 	return &dnsService{server, node}, nil
 }
 
-// An awaitedNode is a [nameserver.Node] that has no members and is not ready until it gets its node.
+// An awaitedNode is a [nameserver.Node] that has no members and is not ready until it gets its
+// node.
 type awaitedNode struct {
 	started chan struct{} // started is closed when node is set.
 	node    nameserver.Node

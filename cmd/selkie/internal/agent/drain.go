@@ -85,8 +85,8 @@ func (d *drainer) unlessEnding(f func() error) error {
 	return f()
 }
 
-// isDrained reports whether the agent was drained on request. The automatic drain at shutdown does not count, because a job keeps
-// its lease through a restart of the agent.
+// isDrained reports whether the agent was drained on request. The automatic drain at shutdown does
+// not count, because a job keeps its lease through a restart of the agent.
 func (d *drainer) isDrained() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -94,8 +94,8 @@ func (d *drainer) isDrained() bool {
 	return isDrained && !d.isFinalDrain
 }
 
-// drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason. If the tags have
-// no room for a drain, it withdraws the services instead.
+// drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason.
+// If the tags have no room for a drain, it withdraws the services instead.
 func (d *drainer) drainToEnd() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -21,7 +21,8 @@ const (
 	drainDiskTime = 5 * time.Second
 )
 
-// A drainFile stores the reason of a drain, so that the drain survives a restart. It exists only during the drain.
+// A drainFile stores the reason of a drain, so that the drain survives a restart. It exists only
+// during the drain.
 type drainFile struct {
 	path string
 	busy chan struct{} // busy is a semaphore held during each write, so that a slow write cannot undo a newer one.
@@ -83,7 +84,8 @@ func (f *drainFile) change(write func() error) error {
 	return fmt.Errorf("the disk of %s did not answer within %v", f.path, drainDiskTime)
 }
 
-// savedDrain makes the node start drained if a drain was saved. A damaged file counts too, and loses only the reason.
+// savedDrain makes the node start drained if a drain was saved. A damaged file counts too, and
+// loses only the reason.
 func (v *validator) savedDrain(_ context.Context, p *plan) error {
 	f := newDrainFile(v.set.dataDir)
 	if f == nil || v.started != nil {

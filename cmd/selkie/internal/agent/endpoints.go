@@ -26,8 +26,9 @@ type adminEndpoints struct {
 	socket     socket.Endpoint
 }
 
-// openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for the node's port. It only logs
-// a warning if no directory can hold the default socket, because the agent is a useful member without it.
+// openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for
+// the node's port. It only logs a warning if no directory can hold the default socket, because the
+// agent is a useful member without it.
 func openAdmin(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e adminEndpoints, err error) {
 	if p.admin.Network == "tcp" {
 		return openHTTP(ctx, p.admin, port, log)
@@ -73,8 +74,8 @@ func openHTTP(ctx context.Context, at socket.Endpoint, port uint16, log *slog.Lo
 	return e, nil
 }
 
-// inOwnDirectory returns a function that opens a socket in the default directory. It first makes that directory again
-// if it is gone, and checks that it belongs to this user.
+// inOwnDirectory returns a function that opens a socket in the default directory. It first makes
+// that directory again if it is gone, and checks that it belongs to this user.
 func inOwnDirectory(at socket.Endpoint, open func(context.Context) (net.Listener, error)) func(context.Context) (net.Listener, error) {
 	return func(ctx context.Context) (net.Listener, error) {
 		own, err := socket.Own(filepath.Base(at.Addr))

@@ -44,7 +44,8 @@ const (
 	formerCheck // formerCheck stands for the unknown check from before a restart, and never runs.
 )
 
-// parseHealthCheck reads a target of --check. An error never quotes the target, which may contain a password.
+// parseHealthCheck reads a target of --check. An error never quotes the target, which may contain a
+// password.
 func parseHealthCheck(text string) (healthCheck, error) {
 	if command, ok := input.CutKeyword(text, "exec="); ok {
 		if command = input.Trim(command); command == "" || strings.ContainsRune(command, 0) {
@@ -74,11 +75,13 @@ func parseHealthCheck(text string) (healthCheck, error) {
 
 // A checkResult is the outcome of one run of a check. It is zero after a success.
 type checkResult struct {
-	// failure is sent to all members, so it is one of a few fixed phrases and never includes the service's output.
+	// failure is sent to all members, so it is one of a few fixed phrases and never includes the
+	// service's output.
 	failure string
 	// detail goes to the local log only.
 	detail string
-	// isVoid says that the agent could not run the check, so the result says nothing about the service.
+	// isVoid says that the agent could not run the check, so the result says nothing about the
+	// service.
 	isVoid bool
 }
 
@@ -147,7 +150,8 @@ func checkTCP(ctx context.Context, target string) checkResult {
 	return checkResult{}
 }
 
-// windowsRefused is the error of Windows for a refused connection. It does not match [syscall.ECONNREFUSED].
+// windowsRefused is the error of Windows for a refused connection. It does not match
+// [syscall.ECONNREFUSED].
 const windowsRefused = syscall.Errno(10061)
 
 // unanswered converts a network error into a check result.
@@ -198,15 +202,16 @@ func checkCommand(ctx context.Context, command string) checkResult {
 	return checkResult{failure: "command not started", detail: err.Error()}
 }
 
-// isSecretVariable reports whether NAME=VALUE has a secret of the agent, or says where one is. The URL of a check may
-// have a password. Windows ignores the case of names.
+// isSecretVariable reports whether NAME=VALUE has a secret of the agent, or says where one is. The
+// URL of a check may have a password. Windows ignores the case of names.
 func isSecretVariable(variable string) bool {
 	name, _, _ := strings.Cut(variable, "=")
 	secret := []string{socket.TokenVariable, socket.TokenFileVariable, "SELKIE_METRICS_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK"}
 	return slices.Contains(secret, strings.ToUpper(name))
 }
 
-// A meteredTail keeps the end of a command's output. Once the output exceeds a byte limit, it calls onFull and fails.
+// A meteredTail keeps the end of a command's output. Once the output exceeds a byte limit, it calls
+// onFull and fails.
 type meteredTail struct {
 	tail
 	left   int

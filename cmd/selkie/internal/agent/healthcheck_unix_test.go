@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// Each process of the check holds a named pipe open, so the end of the pipe shows that all are gone.
+// Each process of the check holds a named pipe open, so the end of the pipe shows that all are
+// gone.
 func TestCheckLeavesNoProcessBehind(t *testing.T) {
 	for rest, failure := range map[string]string{"exit 0": "", "sleep 600": "timeout"} {
 		pipe := filepath.Join(t.TempDir(), "pipe")

@@ -28,7 +28,8 @@ type historyStore struct {
 	failed  bool   // the last time
 }
 
-// checkHistory fails if a directory has a history of a later format, which this agent would overwrite.
+// checkHistory fails if a directory has a history of a later format, which this agent would
+// overwrite.
 func checkHistory(dir string) error {
 	if dir == "" {
 		return nil
@@ -39,7 +40,8 @@ func checkHistory(dir string) error {
 	return nil
 }
 
-// keepHistory restores a history from a directory, if there is one, and saves it until end is called.
+// keepHistory restores a history from a directory, if there is one, and saves it until end is
+// called.
 func keepHistory(h *explain.History, dir string, log *slog.Logger) (end func()) {
 	if dir == "" {
 		return func() {}

@@ -33,11 +33,12 @@ const (
 	snapshotRetry = time.Second / 2 // A snapshot is attempted this often while the members are unknown.
 )
 
-// A hook runs the command of --on-event for one event at a time. Events about members that come or go
-// are first. If the command is too slow, the oldest events are dropped.
+// A hook runs the command of --on-event for one event at a time. Events about members that come or
+// go are first. If the command is too slow, the oldest events are dropped.
 //
-// The command needs a snapshot of the member list at startup, and whenever it has missed events or got them out of order. The
-// snapshot is built only when the command is ready for it, so any number of lost events cost one extra run.
+// The command needs a snapshot of the member list at startup, and whenever it has missed events or
+// got them out of order. The snapshot is built only when the command is ready for it, so any number
+// of lost events cost one extra run.
 type hook struct {
 	hookSpec
 	snapshot snapshotSource // snapshot is nil if the command gets no snapshots.
@@ -67,7 +68,8 @@ func newHook(value string, log *slog.Logger, env func() []string) *hook {
 		waiting: server.NewQueues(hookChanges, hookDetails, hookBytes)}
 }
 
-// useSnapshots makes the command get snapshots, unless its filter excludes them. It must be called before push and run.
+// useSnapshots makes the command get snapshots, unless its filter excludes them. It must be called
+// before push and run.
 func (h *hook) useSnapshots(source snapshotSource) {
 	if h.wants(selkie.EventSnapshot.String()) {
 		h.snapshot = source
@@ -161,8 +163,9 @@ func (h *hook) deliver(ctx context.Context, serve func(context.Context, server.E
 	}
 }
 
-// claimSnapshot reports whether a snapshot is to be delivered now. Waiting events go first, but a command that never catches up
-// with the low-priority events still gets a snapshot after each snapshotRest.
+// claimSnapshot reports whether a snapshot is to be delivered now. Waiting events go first, but a
+// command that never catches up with the low-priority events still gets a snapshot after each
+// snapshotRest.
 func (h *hook) claimSnapshot() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -21,8 +21,8 @@ func eventKinds() (kinds []string) {
 	return append(kinds, api.KindMessage, api.KindBroadcast)
 }
 
-// A hookSpec is a value of --on-event: COMMAND or KIND,KIND:COMMAND. The separator is not Serf's equals sign, because
-// "message=hello ./handler" is a valid shell command.
+// A hookSpec is a value of --on-event: COMMAND or KIND,KIND:COMMAND. The separator is not Serf's
+// equals sign, because "message=hello ./handler" is a valid shell command.
 type hookSpec struct {
 	kinds   []string // If kinds is empty, the command gets all events.
 	command string
@@ -33,7 +33,8 @@ func (s hookSpec) wants(kind string) bool { return len(s.kinds) == 0 || slices.C
 // kindPrefix matches a list of words before a colon or an equals sign, but not a drive letter.
 var kindPrefix = regexp.MustCompile(`(?s)^\s*([A-Za-z-]{2,}(?:\s*,\s*[A-Za-z-]*)*)(\s*:|=)\s*(.*)`)
 
-// parseHook never fails, because any text can be a command. It warns of what looks like a mistaken filter.
+// parseHook never fails, because any text can be a command. It warns of what looks like a mistaken
+// filter.
 func parseHook(value string) (spec hookSpec, warning string) {
 	match := kindPrefix.FindStringSubmatch(value)
 	if match == nil {
@@ -83,8 +84,8 @@ func (v *validator) hooks(context.Context, *plan) error {
 // programPath matches a command that begins with the literal path of a program.
 var programPath = regexp.MustCompile(`^\s*([\w.-]*/[\w./-]+)(\s|$)`)
 
-// whyNotRunnable finds a script that is missing or not executable. A handler for a rare event would otherwise fail
-// only when it is needed.
+// whyNotRunnable finds a script that is missing or not executable. A handler for a rare event would
+// otherwise fail only when it is needed.
 func whyNotRunnable(command string) string {
 	if match := programPath.FindStringSubmatch(command); match != nil {
 		if _, err := exec.LookPath(match[1]); err != nil {

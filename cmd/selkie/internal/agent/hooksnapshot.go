@@ -11,15 +11,16 @@ import (
 	"github.com/selkie-go/selkie/internal/insight"
 )
 
-// aloneTime is how long an agent must have been alone before it tells its handlers so. The first member of a cluster
-// has no seeds, so after a restart it has to wait until the others contact it.
+// aloneTime is how long an agent must have been alone before it tells its handlers so. The first
+// member of a cluster has no seeds, so after a restart it has to wait until the others contact it.
 const aloneTime = 5 * time.Second
 
-// A snapshotSource returns an event that lists all members. ok is false while the members are unknown.
+// A snapshotSource returns an event that lists all members. ok is false while the members are
+// unknown.
 type snapshotSource func() (_ server.Event, ok bool)
 
-// mayActOn reports whether a handler may act on the member list of a node: the node knows its cluster and is not cut off,
-// and the other members have had time to contact it.
+// mayActOn reports whether a handler may act on the member list of a node: the node knows its
+// cluster and is not cut off, and the other members have had time to contact it.
 func mayActOn(r insight.Report, started time.Time) bool {
 	awaitsContact := r.Heard.IsZero() && time.Since(started) < max(aloneTime, 3*r.Period)
 	return r.Knowledge == insight.Full && !awaitsContact

@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// slowHook starts a handler that takes a second for each event. finish waits for it, and returns the kinds that it got.
+// slowHook starts a handler that takes a second for each event. finish waits for it, and returns
+// the kinds that it got.
 func slowHook(t *testing.T, value string) (h *hook, finish func() []string) {
 	t.Helper()
 	h = newHook(value, slog.New(slog.DiscardHandler), noEnv)

@@ -16,7 +16,8 @@ import (
 
 const hostInterval = 5 * time.Second
 
-// A hostWatcher notices when a running agent loses its IP address or its socket file, or runs out of file descriptors.
+// A hostWatcher notices when a running agent loses its IP address or its socket file, or runs out
+// of file descriptors.
 type hostWatcher struct {
 	machine localaddr.Machine
 	log     *slog.Logger
@@ -52,9 +53,9 @@ func (w *hostWatcher) run(ctx context.Context) {
 	}
 }
 
-// findMove reports whether a socket is bound to an address that is gone, and a new process would find exactly one
-// address for each setting. Until then the agent stays, because the old address may return, and an agent that finds
-// several exits with a code after which it is not restarted.
+// findMove reports whether a socket is bound to an address that is gone, and a new process would
+// find exactly one address for each setting. Until then the agent stays, because the old address
+// may return, and an agent that finds several exits with a code after which it is not restarted.
 func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 	p, s := w.started, w.started.set
 	hasLostBind := !w.machine.Has(p.bind.Addr())
@@ -85,8 +86,8 @@ func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 	return m, m.to != m.from
 }
 
-// resolve returns the local address that a setting resolves to now. It must be in the same IP family as former, because an
-// interface keeps its IPv6 address while it waits for DHCP.
+// resolve returns the local address that a setting resolves to now. It must be in the same IP
+// family as former, because an interface keeps its IPv6 address while it waits for DHCP.
 func (w *hostWatcher) resolve(ctx context.Context, setting string, former netip.Addr) (at netip.AddrPort, isFound bool) {
 	at, err := w.machine.Bind(ctx, setting)
 	return at, err == nil && at.Addr().Is4() == former.Is4() && w.machine.Has(at.Addr())

@@ -18,15 +18,16 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// This file ends the grace periods of retired encryption keys, and ensures that those keys stay dropped. Unless a method says
-// otherwise, the mutex of the keyring is held.
+// This file ends the grace periods of retired encryption keys, and ensures that those keys stay
+// dropped. Unless a method says otherwise, the mutex of the keyring is held.
 
-// lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file that it cannot write.
+// lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file
+// that it cannot write.
 const lookAgain = time.Minute
 
-// settle returns f with a "dropped" comment in place of each key whose grace period has ended. A grace period ends at its time on
-// the wall clock, but setting the clock back or editing the time cannot prolong it. A key that was dropped before stays dropped,
-// whatever its line says.
+// settle returns f with a "dropped" comment in place of each key whose grace period has ended. A
+// grace period ends at its time on the wall clock, but setting the clock back or editing the time
+// cannot prolong it. A key that was dropped before stays dropped, whatever its line says.
 func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	ended, deadlines := k.file.dropped(), make(map[selkie.KeyID]time.Time)
 	for _, l := range f.lines {
@@ -55,7 +56,8 @@ func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	return next, nil
 }
 
-// arm sets the timer for the next key expiry, or for the next attempt to remove dropped keys from the key file.
+// arm sets the timer for the next key expiry, or for the next attempt to remove dropped keys from
+// the key file.
 func (k *keyring) arm() {
 	if k.alarm != nil {
 		k.alarm.Stop()
@@ -97,8 +99,8 @@ func (k *keyring) expire() {
 	k.arm()
 }
 
-// cleanFile takes the dropped keys out of the file on the disk, where they could decrypt recorded traffic. It leaves
-// all other lines as they are, because those may be edits that await a reload.
+// cleanFile takes the dropped keys out of the file on the disk, where they could decrypt recorded
+// traffic. It leaves all other lines as they are, because those may be edits that await a reload.
 func (k *keyring) cleanFile() {
 	text := k.removeDroppedKeys()
 	before := k.leftover.Load()
@@ -116,7 +118,8 @@ func (k *keyring) cleanFile() {
 	k.leftover.Store(&problem)
 }
 
-// removeDroppedKeys returns the text of a problem if a dropped key may still be in the file afterwards.
+// removeDroppedKeys returns the text of a problem if a dropped key may still be in the file
+// afterwards.
 func (k *keyring) removeDroppedKeys() string {
 	ended := k.file.dropped()
 	if len(ended) == 0 || safefile.IsStream(k.file.path) {
@@ -156,7 +159,8 @@ func (k *keyring) removeDroppedKeys() string {
 	return fmt.Sprintf("the key file still has a key whose grace period has ended, and the agent cannot write it (%v): %s", err, remedy)
 }
 
-// checkWritable returns an error if a file's mode is read-only, even though a rename might still replace the file.
+// checkWritable returns an error if a file's mode is read-only, even though a rename might still
+// replace the file.
 func checkWritable(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && info.Mode().Perm()&0o200 == 0 {
@@ -173,8 +177,9 @@ func (k *keyring) problems() []client.Problem {
 	return nil
 }
 
-// withoutEarlierDrops returns f without the keys that are recorded as dropped, either in f or in the state saved in dataDir,
-// which may be "". The key file lacks those records if it is read-only or was replaced by an earlier copy.
+// withoutEarlierDrops returns f without the keys that are recorded as dropped, either in f or in
+// the state saved in dataDir, which may be "". The key file lacks those records if it is read-only
+// or was replaced by an earlier copy.
 func (f *keyFile) withoutEarlierDrops(dataDir string, warn func(string, ...any)) (*keyFile, error) {
 	ended := make(map[selkie.KeyID]time.Time)
 	if dataDir != "" {
@@ -194,7 +199,8 @@ func (f *keyFile) withoutEarlierDrops(dataDir string, warn func(string, ...any))
 	return next, nil
 }
 
-// isCredential reports whether a file is the read-only copy that systemd makes when it starts a service.
+// isCredential reports whether a file is the read-only copy that systemd makes when it starts a
+// service.
 func isCredential(path string) bool {
 	dir := os.Getenv("CREDENTIALS_DIRECTORY")
 	return dir != "" && filepath.Dir(path) == filepath.Clean(dir)

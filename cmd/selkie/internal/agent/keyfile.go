@@ -17,9 +17,9 @@ import (
 	"github.com/selkie-go/selkie/internal/nokey"
 )
 
-// A keyFile is a file with a key in base64, or the word none, on each line. A retired key is followed by the time until
-// which it is accepted. The first key that is not retired is the primary one. Errors have the path and
-// the line, but nothing of the content.
+// A keyFile is a file with a key in base64, or the word none, on each line. A retired key is
+// followed by the time until which it is accepted. The first key that is not retired is the primary
+// one. Errors have the path and the line, but nothing of the content.
 type keyFile struct {
 	path     string
 	readable bool // every user is allowed to read it
@@ -37,8 +37,8 @@ type keyLine struct {
 // errUnknownKey means that the key file does not have a key.
 var errUnknownKey = errors.New("no such key")
 
-// ReadKeys returns the keys of a key file that are accepted at the given time, the primary one first. Unless readable is set, it
-// fails if every user may read the file.
+// ReadKeys returns the keys of a key file that are accepted at the given time, the primary one
+// first. Unless readable is set, it fails if every user may read the file.
 func ReadKeys(path string, readable bool, now time.Time) ([]selkie.Key, error) {
 	f, err := readKeyFile(safefile.Expand(path), readable)
 	if err != nil {
@@ -149,8 +149,8 @@ func (f *keyFile) primary() int {
 	return slices.IndexFunc(f.lines, func(l keyLine) bool { return l.isKey && l.retired.IsZero() })
 }
 
-// accepted returns the keys that are accepted at a time, the primary one first, and the time when the
-// next of them ends, or zero.
+// accepted returns the keys that are accepted at a time, the primary one first, and the time when
+// the next of them ends, or zero.
 func (f *keyFile) accepted(now time.Time) (keys []selkie.Key, until time.Time) {
 	primary := f.primary()
 	keys = append(keys, f.lines[primary].key)
@@ -208,8 +208,8 @@ func (f *keyFile) find(id selkie.KeyID) (int, error) {
 	return i, nil
 }
 
-// add returns the file with another key, which does not become the primary one. If the file has the key
-// already, it is not retired afterwards.
+// add returns the file with another key, which does not become the primary one. If the file has the
+// key already, it is not retired afterwards.
 func (f *keyFile) add(key selkie.Key) *keyFile {
 	next := &keyFile{path: f.path, readable: f.readable, lines: slices.Clone(f.lines)}
 	for i, l := range next.lines {
@@ -244,7 +244,8 @@ func (f *keyFile) use(id selkie.KeyID) (*keyFile, error) {
 	return f.with(slices.Concat(f.lines[:to], f.lines[from:i+1], f.lines[to:from], f.lines[i+1:])), nil
 }
 
-// heading returns the index of the comment that [CreateKeyFile] has put above the key in line i, or i if there is none.
+// heading returns the index of the comment that [CreateKeyFile] has put above the key in line i, or
+// i if there is none.
 func (f *keyFile) heading(i int) int {
 	if i > 0 && !f.lines[i-1].isKey && strings.HasPrefix(f.lines[i-1].text, fmt.Sprintf("# Key %v ", f.lines[i].key.ID())) {
 		return i - 1
@@ -258,7 +259,8 @@ func (f *keyFile) endsBy(id selkie.KeyID, until time.Time) bool {
 	return err != nil || (!f.lines[i].retired.IsZero() && !f.lines[i].retired.After(until))
 }
 
-// retire returns the file with the given key set to expire no later than until. It never extends a grace period.
+// retire returns the file with the given key set to expire no later than until. It never extends a
+// grace period.
 func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
 	if f.endsBy(id, until) {
 		return f, nil
@@ -272,7 +274,8 @@ func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
 	return next, nil
 }
 
-// write saves a change that an operator has asked for, and adds advice for the operator to an error.
+// write saves a change that an operator has asked for, and adds advice for the operator to an
+// error.
 func (f *keyFile) write() error {
 	err := f.replace()
 	if err != nil && isCredential(f.path) {
@@ -284,7 +287,8 @@ func (f *keyFile) write() error {
 	return nil
 }
 
-// replace replaces the file, which must belong to us. Only its owner may read it. Symbolic links are preserved.
+// replace replaces the file, which must belong to us. Only its owner may read it. Symbolic links
+// are preserved.
 func (f *keyFile) replace() error {
 	path, err := ownFile(f.path)
 	if err != nil {

@@ -12,15 +12,16 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// When the grace period of a key has ended, a record takes its place in the key file. The record has only the ID, and
-// is a comment to earlier releases. It keeps the key from being added again by mistake, and shows other members that
-// the key is an old one.
+// When the grace period of a key has ended, a record takes its place in the key file. The record
+// has only the ID, and is a comment to earlier releases. It keeps the key from being added again by
+// mistake, and shows other members that the key is an old one.
 
 const maxKeyRecords = 32
 
 var keyRecord = regexp.MustCompile(`^# Key (\w+) was retired, and dropped at (\S+)\.(\s|$)`)
 
-// record parses the comment that marks a dropped key, and returns the key's ID and the end of its grace period.
+// record parses the comment that marks a dropped key, and returns the key's ID and the end of its
+// grace period.
 func (l keyLine) record() (id selkie.KeyID, end time.Time, ok bool) {
 	match := keyRecord.FindStringSubmatch(l.text)
 	if l.isKey || match == nil {
@@ -31,7 +32,8 @@ func (l keyLine) record() (id selkie.KeyID, end time.Time, ok bool) {
 	return id, end, idErr == nil && timeErr == nil
 }
 
-// dropped returns the keys of which the file has a record, with the ends of their grace periods. The file may be nil.
+// dropped returns the keys of which the file has a record, with the ends of their grace periods.
+// The file may be nil.
 func (f *keyFile) dropped() map[selkie.KeyID]time.Time {
 	ends := make(map[selkie.KeyID]time.Time)
 	if f == nil {
@@ -45,8 +47,8 @@ func (f *keyFile) dropped() map[selkie.KeyID]time.Time {
 	return ends
 }
 
-// drop returns the file with a record in place of each given key, and without any key that already has a record. It is an error
-// if no key remains to encrypt with.
+// drop returns the file with a record in place of each given key, and without any key that already
+// has a record. It is an error if no key remains to encrypt with.
 func (f *keyFile) drop(some map[selkie.KeyID]time.Time) (*keyFile, error) {
 	next := f.with(slices.Clone(f.lines))
 	recorded, ends := f.dropped(), f.dropped()
@@ -78,7 +80,8 @@ func (f *keyFile) forget(ids ...selkie.KeyID) *keyFile {
 	}))
 }
 
-// revivals returns a warning about each key of the file that is not marked as retired, although next has dropped it.
+// revivals returns a warning about each key of the file that is not marked as retired, although
+// next has dropped it.
 func (f *keyFile) revivals(next *keyFile) (warnings []string) {
 	for i, l := range f.lines {
 		if _, err := next.find(l.key.ID()); l.isKey && l.retired.IsZero() && err != nil {

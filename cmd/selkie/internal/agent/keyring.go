@@ -19,8 +19,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A keyring manages the keys of an agent. They are those of its key file. Retired keys are dropped when
-// their time is over.
+// A keyring manages the keys of an agent. They are those of its key file. Retired keys are dropped
+// when their time is over.
 type keyring struct {
 	log   *slog.Logger
 	node  keyNode
@@ -56,8 +56,8 @@ type keyNode interface {
 // errKeyInUse means that a change of keys would cut members off.
 var errKeyInUse = errors.New("this would cut members off")
 
-// quietTime returns how long a key must have been unused before it is retired. Until then, a member that
-// is suspected or cut off may still use it.
+// quietTime returns how long a key must have been unused before it is retired. Until then, a member
+// that is suspected or cut off may still use it.
 func quietTime(protocol swim.Config, members int) time.Duration {
 	return max(10*time.Minute, 2*longestSuspicion(protocol.WithDefaults(), members))
 }
@@ -102,7 +102,8 @@ func (k *keyring) close() {
 	k.arm()
 }
 
-// install gives the node the encryption keys in f, from which settle has removed the expired ones. The mutex is held.
+// install gives the node the encryption keys in f, from which settle has removed the expired ones.
+// The mutex is held.
 func (k *keyring) install(f *keyFile) error {
 	keys := f.keys()
 	if !slices.Equal(keys, k.held) {
@@ -130,7 +131,8 @@ func (k *keyring) install(f *keyFile) error {
 	return nil
 }
 
-// reload makes the node use the keys of the file, which was read again. After an error they are unchanged.
+// reload makes the node use the keys of the file, which was read again. After an error they are
+// unchanged.
 func (k *keyring) reload(saved *keyFile) (changed bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -148,13 +150,14 @@ func (k *keyring) reload(saved *keyFile) (changed bool, err error) {
 	return changed, err
 }
 
-// isChange reports whether a file's keys or grace periods differ from those in force. The mutex is held.
+// isChange reports whether a file's keys or grace periods differ from those in force. The mutex is
+// held.
 func (k *keyring) isChange(f *keyFile) bool {
 	return !slices.Equal(f.keys(), k.held) || !slices.Equal(f.retiring(k.now()), k.file.retiring(k.now()))
 }
 
-// change edits the file on the disk, and makes the node use its keys. An edit that changes nothing also succeeds with
-// a read-only file. The mutex is held.
+// change edits the file on the disk, and makes the node use its keys. An edit that changes nothing
+// also succeeds with a read-only file. The mutex is held.
 func (k *keyring) change(edit func(*keyFile) (*keyFile, error)) error {
 	defer k.arm()
 	before, err := readKeyFile(k.file.path, k.file.readable)
@@ -198,8 +201,8 @@ func (k *keyring) status(id selkie.KeyID) selkie.KeyStatus {
 	return selkie.KeyStatus{ID: id}
 }
 
-// add accepts another key, or takes back the retirement of one whose grace period still runs. Only force brings back a
-// key that was dropped.
+// add accepts another key, or takes back the retirement of one whose grace period still runs. Only
+// force brings back a key that was dropped.
 func (k *keyring) add(key selkie.Key, force bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -222,8 +225,8 @@ func (k *keyring) add(key selkie.Key, force bool) error {
 	return err
 }
 
-// use makes a key the primary one. Unless force is set or it is the primary one already, every active member must
-// accept it.
+// use makes a key the primary one. Unless force is set or it is the primary one already, every
+// active member must accept it.
 func (k *keyring) use(id selkie.KeyID, force bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -239,7 +242,8 @@ func (k *keyring) use(id selkie.KeyID, force bool) error {
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.use(id) })
 }
 
-// upgradeAdvice returns an error suffix naming the members whose release cannot enable encryption live. The mutex is held.
+// upgradeAdvice returns an error suffix naming the members whose release cannot enable encryption
+// live. The mutex is held.
 func (k *keyring) upgradeAdvice(members []selkie.Member) string {
 	const maxAsked, timeout = 64, 2 * time.Second
 	if k.held[0] != selkie.NoKey() {
@@ -264,8 +268,9 @@ func (k *keyring) upgradeAdvice(members []selkie.Member) string {
 	return "; first upgrade " + listMembers(old) + ", because releases up to 0.3 cannot add a key to a running cluster"
 }
 
-// retire accepts a key for a grace period only, or shortens that period. Unless force is set, no member may use the key
-// or have used it lately. It succeeds without a change if the key is gone or ends by then anyway.
+// retire accepts a key for a grace period only, or shortens that period. Unless force is set, no
+// member may use the key or have used it lately. It succeeds without a change if the key is gone or
+// ends by then anyway.
 func (k *keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -285,8 +290,8 @@ func (k *keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.retire(id, until) })
 }
 
-// retireUnheld retires a key that the node does not accept. If the file on the disk has it all the same, it gets no
-// grace period. The mutex is held.
+// retireUnheld retires a key that the node does not accept. If the file on the disk has it all the
+// same, it gets no grace period. The mutex is held.
 func (k *keyring) retireUnheld(id selkie.KeyID) error {
 	if _, isDropped := k.file.dropped()[id]; isDropped {
 		k.cleanFile()

@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// A leaseService connects the agent to the Raft group that grants leases. It stays zero if the wire format does not support
-// leases. It is safe for concurrent use.
+// A leaseService connects the agent to the Raft group that grants leases. It stays zero if the wire
+// format does not support leases. It is safe for concurrent use.
 type leaseService struct {
 	group        *leader.Group
 	local        *localLeases
@@ -38,7 +38,8 @@ func (s *leaseService) start(node *selkie.Node, cfg leader.Config, a *announcer,
 	return nil
 }
 
-// close hands over the agent's Raft leadership and vote within limit, and cancels all requests. Clients keep their leases.
+// close hands over the agent's Raft leadership and vote within limit, and cancels all requests.
+// Clients keep their leases.
 func (s *leaseService) close(limit time.Duration) {
 	if s.group == nil {
 		return
@@ -53,8 +54,8 @@ func (s *leaseService) close(limit time.Duration) {
 	})
 }
 
-// isInUse reports whether a group of voters exists or is configured, or a local client wants a lease. Otherwise the agent shows
-// nothing about leases.
+// isInUse reports whether a group of voters exists or is configured, or a local client wants a
+// lease. Otherwise the agent shows nothing about leases.
 func (s *leaseService) isInUse() bool {
 	return s.group != nil && (s.isConfigured || s.group.Stats().Founded || len(s.local.list()) > 0)
 }

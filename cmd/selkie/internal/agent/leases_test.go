@@ -54,7 +54,8 @@ func (r *leaseRig) request(method, path, body string) string {
 	return fmt.Sprint(w.Code, " ", w.Body)
 }
 
-// withLeaseRigs runs a test with agents that have the same config file. Each has one letter of names as its name.
+// withLeaseRigs runs a test with agents that have the same config file. Each has one letter of
+// names as its name.
 func withLeaseRigs(t *testing.T, names, config string, test func(*testing.T, []*leaseRig)) {
 	t.Helper()
 	dir := t.TempDir()

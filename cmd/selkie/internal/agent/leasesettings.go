@@ -35,8 +35,9 @@ func (l *leaseSettings) on(f *pflag.FlagSet) {
 	f.DurationVar(&l.ttl, "lease-ttl", 5*time.Second, "how long a lease that was acquired through this agent outlasts its holder, from 3s to 30s")
 }
 
-// mayVoteLeaveTimeout leaves time to replace several voters that stop together, even on busy machines. Otherwise their group
-// would be lost. An agent that has nothing to hand over does not wait this long.
+// mayVoteLeaveTimeout leaves time to replace several voters that stop together, even on busy
+// machines. Otherwise their group would be lost. An agent that has nothing to hand over does not
+// wait this long.
 const mayVoteLeaveTimeout = 12 * time.Second
 
 // leaveLimit returns the time limit for leaving the cluster, including the handover of a voter.
@@ -47,8 +48,8 @@ func (s *settings) leaveLimit() time.Duration {
 	return s.leaveTimeout
 }
 
-// leases checks the settings about leases, and decides whether the agent votes. leader.Start would reject invalid settings too,
-// but only after the node has joined its cluster.
+// leases checks the settings about leases, and decides whether the agent votes. leader.Start would
+// reject invalid settings too, but only after the node has joined its cluster.
 func (v *validator) leases(_ context.Context, p *plan) error {
 	s := v.set
 	voters, err := parseVoters(s.leases.voters)
@@ -73,7 +74,8 @@ func (v *validator) leases(_ context.Context, p *plan) error {
 	return nil
 }
 
-// checkLeaseSettings returns an error for settings that do not fit together. isListed says that --voters has our name.
+// checkLeaseSettings returns an error for settings that do not fit together. isListed says that
+// --voters has our name.
 func (s *settings) checkLeaseSettings(isListed bool) error {
 	l, isFoca := s.leases, s.wire.Wire().Foreign()
 	if _, ok := s.tags[servicetag.Leader]; ok {
@@ -96,7 +98,8 @@ func (s *settings) checkLeaseSettings(isListed bool) error {
 	return nil
 }
 
-// parseVoters returns the names in the values of --voters. The caller prefixes any error with the setting's name.
+// parseVoters returns the names in the values of --voters. The caller prefixes any error with the
+// setting's name.
 func parseVoters(values []string) (names []string, _ error) {
 	if len(values) == 0 {
 		return nil, nil

@@ -10,9 +10,9 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// localLeases records the leases that clients hold or wait for through this agent. It logs each grant and end, and offers the
-// services that are tied to a lease. The group's limit on leases and the API's limit on requests bound its size. Any goroutine
-// may call it.
+// localLeases records the leases that clients hold or wait for through this agent. It logs each
+// grant and end, and offers the services that are tied to a lease. The group's limit on leases and
+// the API's limit on requests bound its size. Any goroutine may call it.
 type localLeases struct {
 	offer func([]selkie.Service) // offer replaces the services of all leases.
 	log   *slog.Logger
@@ -132,8 +132,8 @@ func (t *localLeases) expire(lease string) {
 	}
 }
 
-// release withdraws the services of a holder's lease at once, and returns a function that logs how the release has ended. A
-// holder that is cut off also releases the lease that it has lost.
+// release withdraws the services of a holder's lease at once, and returns a function that logs how
+// the release has ended. A holder that is cut off also releases the lease that it has lost.
 func (t *localLeases) release(lease, holder string) (done func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -194,7 +194,8 @@ func (t *localLeases) list() map[string]bool {
 	return leases
 }
 
-// close stops the timers. The services stay, because their holders keep their leases if the agent is back in time.
+// close stops the timers. The services stay, because their holders keep their leases if the agent
+// is back in time.
 func (t *localLeases) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

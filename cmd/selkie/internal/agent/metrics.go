@@ -55,7 +55,8 @@ func (m *metrics) hookCounts() (dropped, failed float64) {
 	return dropped, failed
 }
 
-// Gather implements [prometheus.Gatherer]. It adds the problems of the agent and of stale answers to those of the node.
+// Gather implements [prometheus.Gatherer]. It adds the problems of the agent and of stale answers
+// to those of the node.
 func (m *metrics) Gather() ([]*dto.MetricFamily, error) {
 	families, err := m.registry.Gather()
 	i := slices.IndexFunc(families, func(f *dto.MetricFamily) bool { return f.GetName() == "selkie_problems" })
@@ -72,8 +73,9 @@ func (m *metrics) Gather() ([]*dto.MetricFamily, error) {
 	return families, err
 }
 
-// An uncheckedCollector declares no metrics in advance, so it may add to selkie_problems, which the node has registered.
-// Unlike a [prometheus.CollectorFunc], it is not called at its registration, when the agent is not complete yet.
+// An uncheckedCollector declares no metrics in advance, so it may add to selkie_problems, which the
+// node has registered. Unlike a [prometheus.CollectorFunc], it is not called at its registration,
+// when the agent is not complete yet.
 type uncheckedCollector func(chan<- prometheus.Metric)
 
 // Describe implements [prometheus.Collector].
@@ -82,7 +84,8 @@ func (uncheckedCollector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements [prometheus.Collector].
 func (collect uncheckedCollector) Collect(to chan<- prometheus.Metric) { collect(to) }
 
-// collectProblemKinds reports 0 for each kind of problem that only an agent has. [metrics.Gather] sets present problems to 1.
+// collectProblemKinds reports 0 for each kind of problem that only an agent has. [metrics.Gather]
+// sets present problems to 1.
 func collectProblemKinds(to chan<- prometheus.Metric) {
 	for _, kind := range agentProblemKinds {
 		to <- prometheus.MustNewConstMetric(metricProblems, prometheus.GaugeValue, 0, kind)

@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/internal/logqueue"
 )
 
-// notifyVariable names the socket at which systemd listens to a service of Type=notify. It is a path, or an
-// abstract name after an @.
+// notifyVariable names the socket at which systemd listens to a service of Type=notify. It is a
+// path, or an abstract name after an @.
 const notifyVariable = "NOTIFY_SOCKET"
 
 // notifyTime is the write timeout for a notification to systemd.

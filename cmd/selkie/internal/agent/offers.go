@@ -95,8 +95,8 @@ func (s *settings) checkServiceSettings() error {
 	return nil
 }
 
-// parseOffers parses the values of --service. The map key is NAME for a service's first instance, and NAME:ADDRESS for the
-// others. The caller prefixes any error with the setting's name.
+// parseOffers parses the values of --service. The map key is NAME for a service's first instance,
+// and NAME:ADDRESS for the others. The caller prefixes any error with the setting's name.
 func parseOffers(values []string) (map[string]offer, error) {
 	if len(values) > maxServices {
 		return nil, fmt.Errorf("has more than %d services", maxServices)
@@ -127,7 +127,8 @@ func parseOffers(values []string) (map[string]offer, error) {
 	return offers, nil
 }
 
-// instancesOf returns the map keys of the offers that match target, which is NAME, NAME:PORT or NAME:IP:PORT.
+// instancesOf returns the map keys of the offers that match target, which is NAME, NAME:PORT or
+// NAME:IP:PORT.
 func instancesOf(offers map[string]offer, target string) (keys []string) {
 	name, text, hasAddr := strings.Cut(target, ":")
 	addr, _ := servicetag.ParseAddr(text) // A wrong address matches no offer.
@@ -139,8 +140,8 @@ func instancesOf(offers map[string]offer, target string) (keys []string) {
 	return keys
 }
 
-// addChecks applies the values of --check to offers. The caller prefixes any error with the setting's name. An error never quotes
-// the target, which may contain a password.
+// addChecks applies the values of --check to offers. The caller prefixes any error with the
+// setting's name. An error never quotes the target, which may contain a password.
 func addChecks(offers map[string]offer, values []string) error {
 	for _, value := range values {
 		name, target, ok := strings.Cut(value, "=")

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reapOrphans waits for the processes that commands leave behind, if the agent is process 1 of a container.
-// They become its children, and would stay as zombies.
+// reapOrphans waits for the processes that commands leave behind, if the agent is process 1 of a
+// container. They become its children, and would stay as zombies.
 func reapOrphans() {
 	if os.Getpid() != 1 {
 		return
@@ -26,8 +26,9 @@ func reapOrphans() {
 	}()
 }
 
-// reap collects the exit statuses of orphaned processes. It stops at a command that the agent started, because package exec must
-// wait for that one, so reap is called again after each command. The caller holds the children mutex.
+// reap collects the exit statuses of orphaned processes. It stops at a command that the agent
+// started, because package exec must wait for that one, so reap is called again after each command.
+// The caller holds the children mutex.
 func reap() {
 	if os.Getpid() != 1 {
 		return

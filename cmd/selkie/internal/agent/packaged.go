@@ -19,9 +19,10 @@ const (
 	noCredential = "missing" // The credential has this content if there is no key file.
 )
 
-// useUnitFiles makes the unit's key and state directory the defaults. While they exist, they also override the config file and
-// the environment. Earlier units overrode these sources, so they may name a key or a directory that was never in use, and obeying
-// them would cut the member off from its cluster or its data.
+// useUnitFiles makes the unit's key and state directory the defaults. While they exist, they also
+// override the config file and the environment. Earlier units overrode these sources, so they may
+// name a key or a directory that was never in use, and obeying them would cut the member off from
+// its cluster or its data.
 func (s *settings) useUnitFiles(flags layer) {
 	if key := unitCredential(); flags.values["key-file"] == nil && hasKey(key) {
 		if s.keyFile != "" && !isSameValue("key-file", s.keyFile, key) {
@@ -44,7 +45,8 @@ func (s *settings) useUnitFiles(flags layer) {
 	}
 }
 
-// unitCredential returns the path of systemd's copy of the key, or nothing outside of a unit with credentials.
+// unitCredential returns the path of systemd's copy of the key, or nothing outside of a unit with
+// credentials.
 func unitCredential() string {
 	if dir := os.Getenv("CREDENTIALS_DIRECTORY"); dir != "" {
 		return filepath.Join(dir, "key")
@@ -54,19 +56,22 @@ func unitCredential() string {
 
 func isUnitCredential(path string) bool { return path != "" && isSamePath(path, unitCredential()) }
 
-// hasKey reports whether a systemd credential exists and is not the placeholder. A damaged key counts, so that startup fails.
+// hasKey reports whether a systemd credential exists and is not the placeholder. A damaged key
+// counts, so that startup fails.
 func hasKey(credential string) bool {
 	text, _, _ := safefile.Read(credential, safefile.MaxSecret)
 	return safefile.Exists(credential) && strings.TrimSpace(string(text)) != noCredential
 }
 
-// stateDirectory returns the directory of StateDirectory=. If a drop-in file has added others, it is the one named selkie.
+// stateDirectory returns the directory of StateDirectory=. If a drop-in file has added others, it
+// is the one named selkie.
 func stateDirectory() string {
 	dirs := filepath.SplitList(cmp.Or(os.Getenv("STATE_DIRECTORY"), unitStateDir))
 	return dirs[max(0, slices.IndexFunc(dirs, func(dir string) bool { return filepath.Base(dir) == "selkie" }))]
 }
 
-// hasData reports whether an agent has saved something in a directory. A key file or a lock does not count.
+// hasData reports whether an agent has saved something in a directory. A key file or a lock does
+// not count.
 func hasData(dir string) bool {
 	return slices.ContainsFunc([]string{statefile.Name, "maps", voterDirName}, func(name string) bool {
 		return safefile.Exists(filepath.Join(dir, name))
@@ -93,7 +98,8 @@ func (s *settings) keySource() keySource {
 	return keySource{unitKeyFile, info}
 }
 
-// changes warns if the file is no longer what systemd has copied, because a reload cannot see its content.
+// changes warns if the file is no longer what systemd has copied, because a reload cannot see its
+// content.
 func (k keySource) changes() (w warnings) {
 	now, _ := os.Stat(k.path)
 	if (now == nil && k.info == nil) || (os.SameFile(now, k.info) && now.ModTime().Equal(k.info.ModTime())) {

@@ -15,7 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// wantTokenProblems checks that the API, the web UI and the metrics report a problem for each of some files.
+// wantTokenProblems checks that the API, the web UI and the metrics report a problem for each of
+// some files.
 func (r *tokenRig) wantTokenProblems(token string, paths ...string) []client.Problem {
 	r.t.Helper()
 	var self client.Self

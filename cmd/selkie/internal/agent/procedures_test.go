@@ -121,7 +121,8 @@ func (h *host) check(request api.AccessRequest) (report access.Report) {
 	return report
 }
 
-// A procedure is one of docs/agent/encryption.md. Each of its steps is meant to be taken on all hosts before the next.
+// A procedure is one of docs/agent/encryption.md. Each of its steps is meant to be taken on all
+// hosts before the next.
 type procedure struct {
 	prepare  func(*host)
 	steps    []func(*host)

@@ -2,7 +2,8 @@ package agent
 
 import "golang.org/x/sys/unix"
 
-// processesSince returns the IDs of all processes, because macOS cannot list only the recent ones. It returns nil on failure.
+// processesSince returns the IDs of all processes, because macOS cannot list only the recent ones.
+// It returns nil on failure.
 func processesSince(int) (pids []int) {
 	all, _ := unix.SysctlKinfoProcSlice("kern.proc.all")
 	for i := range all {

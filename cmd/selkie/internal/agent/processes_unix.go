@@ -11,8 +11,8 @@ import (
 // Below fewProcesses IDs, trying each ID is cheaper than listing the processes.
 const fewProcesses = 512
 
-// processesSince returns a superset of the processes that are no older than the process first. Linux assigns IDs in order, so the
-// list is usually short.
+// processesSince returns a superset of the processes that are no older than the process first.
+// Linux assigns IDs in order, so the list is usually short.
 func processesSince(first int) (pids []int) {
 	text, _ := os.ReadFile("/proc/sys/kernel/ns_last_pid") // If the file is missing, Atoi fails.
 	last, err := strconv.Atoi(strings.TrimSpace(string(text)))

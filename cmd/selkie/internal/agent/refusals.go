@@ -15,8 +15,9 @@ const (
 	refusalMessage     = "the admin endpoint has refused requests because of their token"
 )
 
-// A refusalLog counts the requests that were refused because of their token, and logs them at a bounded rate. It never
-// sees a request's path or headers, either of which may contain a token. Its methods may be called concurrently.
+// A refusalLog counts the requests that were refused because of their token, and logs them at a
+// bounded rate. It never sees a request's path or headers, either of which may contain a token. Its
+// methods may be called concurrently.
 type refusalLog struct {
 	log    *slog.Logger
 	counts *prometheus.CounterVec

@@ -16,12 +16,13 @@ import (
 const (
 	// maxInstances is how many instances can be registered at one agent.
 	maxInstances = 256
-	// expiredTime is how long an instance stays listed after its TTL, so that a service whose instances have all crashed
-	// shows as an outage.
+	// expiredTime is how long an instance stays listed after its TTL, so that a service whose
+	// instances have all crashed shows as an outage.
 	expiredTime = time.Hour
 )
 
-// A registry has the instances that programs have registered through the API. Any goroutine may call it.
+// A registry has the instances that programs have registered through the API. Any goroutine may
+// call it.
 type registry struct {
 	announcer *announcer
 	log       *slog.Logger
@@ -88,7 +89,8 @@ func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 	return nil
 }
 
-// add announces a new instance. If the registry is full, it takes the place of the one that expired first.
+// add announces a new instance. If the registry is full, it takes the place of the one that expired
+// first.
 func (r *registry) add(key instanceKey, next *instance) error {
 	var oldestKey instanceKey
 	var oldest *instance

@@ -20,14 +20,16 @@ import (
 // reloadable are the settings that a running agent can change, besides the content of its files.
 var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "join", "log-level", metricsTokenFlag, "service", "tag"}
 
-// reload reads all files again, and applies the reloadable settings. After an error everything is as before.
+// reload reads all files again, and applies the reloadable settings. After an error everything is
+// as before.
 func (g *agent) reload() (client.Reloaded, error) {
 	return g.reloadIf(func() bool { return true })
 }
 
 var errRevoked = errors.New("the token of the request was revoked")
 
-// reloadIf waits for earlier reloads. Then it reloads if isAllowed returns true, and returns errRevoked otherwise.
+// reloadIf waits for earlier reloads. Then it reloads if isAllowed returns true, and returns
+// errRevoked otherwise.
 func (g *agent) reloadIf(isAllowed func() bool) (client.Reloaded, error) {
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
@@ -94,8 +96,8 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	return client.Reloaded{Changed: changed, Restart: append([]string{}, restart...), Warnings: v.warned}, nil
 }
 
-// keepSecrets makes next keep the current key file and admin token if the new settings for them need a restart. An HTTP endpoint
-// is never left without a token.
+// keepSecrets makes next keep the current key file and admin token if the new settings for them
+// need a restart. An HTTP endpoint is never left without a token.
 func (v *validator) keepSecrets(next *plan) (err error) {
 	switch used := v.running.keys; {
 	case used == nil:
@@ -121,9 +123,10 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 	return err
 }
 
-// apply puts validated settings into effect, except for the API tokens, and returns the names of what has changed since the start
-// or the last reload. Only tags and services can fail while the node is open, because the tags that were set at run time also
-// count toward the size limit. So tags and services are applied first.
+// apply puts validated settings into effect, except for the API tokens, and returns the names of
+// what has changed since the start or the last reload. Only tags and services can fail while the
+// node is open, because the tags that were set at run time also count toward the size limit. So
+// tags and services are applied first.
 func (g *agent) apply(next *plan) (changed []string, err error) {
 	differs := next.set.differs(g.now.set)
 	did := make(map[string]bool)

@@ -17,11 +17,13 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// This file carries the state of the services from an agent that leaves for a restart to its successor.
+// This file carries the state of the services from an agent that leaves for a restart to its
+// successor.
 
 const (
 	handoverFileName = "restart" // The file is in --data-dir.
-	// spreadTime is how long other members need to learn a tag. A member that has left cannot be asked for it.
+	// spreadTime is how long other members need to learn a tag. A member that has left cannot be
+	// asked for it.
 	spreadTime = time.Second
 )
 
@@ -70,7 +72,8 @@ func loadHandover(dir string) (handover, error) {
 	return h, nil
 }
 
-// removeHandover makes sure that the file is used only once. The node must have locked the directory.
+// removeHandover makes sure that the file is used only once. The node must have locked the
+// directory.
 func removeHandover(dir string) error {
 	if dir == "" {
 		return nil
@@ -81,7 +84,8 @@ func removeHandover(dir string) error {
 	return nil
 }
 
-// inheritServices gives the configured services their state from before the restart, and returns those registered via the API.
+// inheritServices gives the configured services their state from before the restart, and returns
+// those registered via the API.
 func (g *agent) inheritServices() (instances []savedService) {
 	h, err := loadHandover(g.set.dataDir)
 	if err != nil {
@@ -95,7 +99,8 @@ func (g *agent) inheritServices() (instances []savedService) {
 	return h.Registered
 }
 
-// restoreInstances registers instances with their whole TTL, because nobody could renew them during the restart.
+// restoreInstances registers instances with their whole TTL, because nobody could renew them during
+// the restart.
 func (g *agent) restoreInstances(instances []savedService) {
 	for _, saved := range instances {
 		if s, ok := saved.service(); ok {
@@ -106,8 +111,9 @@ func (g *agent) restoreInstances(instances []savedService) {
 	}
 }
 
-// announceRestart asks the other members to keep our services after we have left, and waits until they know. An agent
-// that answers DNS queries waits too, so that it learns of the agents that were told to restart at the same moment.
+// announceRestart asks the other members to keep our services after we have left, and waits until
+// they know. An agent that answers DNS queries waits too, so that it learns of the agents that were
+// told to restart at the same moment.
 func (g *agent) announceRestart() {
 	if len(g.announcer.services()) == 0 && g.dns == nil {
 		return

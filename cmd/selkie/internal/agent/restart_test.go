@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// preparedAgent returns an agent with one service and no node yet, and the tags with which its node would start.
+// preparedAgent returns an agent with one service and no node yet, and the tags with which its node
+// would start.
 func preparedAgent(t *testing.T, dir string) (*agent, map[string]string) {
 	t.Helper()
 	offers, err := parseOffers([]string{"web=1"})

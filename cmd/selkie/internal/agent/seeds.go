@@ -22,7 +22,8 @@ const (
 	maxSeedSources = 512
 )
 
-// A finder returns the seeds of a source. If some seeds are malformed, it returns the valid seeds together with the error.
+// A finder returns the seeds of a source. If some seeds are malformed, it returns the valid seeds
+// together with the error.
 type finder func(ctx context.Context, rest string) ([]string, error)
 
 // joinSources are the forms of --join other than addresses.
@@ -95,7 +96,8 @@ func (j *joins) addSeeds(value string) error {
 		case err == nil:
 			j.seeds = append(j.seeds, a.String())
 		case errors.Is(err, input.ErrName) && strings.Contains(seed, ":"):
-			// With a port it is clearly meant as a seed, so treat it like a host name that does not resolve.
+			// With a port it is clearly meant as a seed, so treat it like a host name that does not
+			// resolve.
 			j.impossible.Add("", seed)
 			j.seeds = append(j.seeds, seed)
 		default:
@@ -105,7 +107,8 @@ func (j *joins) addSeeds(value string) error {
 	return nil
 }
 
-// newSeedSource returns a source that uses the valid seeds from find, and logs the malformed ones whenever they change.
+// newSeedSource returns a source that uses the valid seeds from find, and logs the malformed ones
+// whenever they change.
 func newSeedSource(name, rest string, find finder, log *slog.Logger) selkie.SeedSource {
 	var logged atomic.Value
 	return selkie.SeedSource{Name: name, Find: func(ctx context.Context) ([]string, error) {
@@ -135,8 +138,9 @@ func seedServices(ctx context.Context, lookup func(ctx context.Context, service,
 	return list.Seeds, errors.Join(err, list.Err())
 }
 
-// targetHost returns the host for the target of an SRV record. It keeps the final dot, so that no search domain is tried, except
-// where the dot would break the lookup: after an IP address, and after a single word in the hosts file.
+// targetHost returns the host for the target of an SRV record. It keeps the final dot, so that no
+// search domain is tried, except where the dot would break the lookup: after an IP address, and
+// after a single word in the hosts file.
 func targetHost(ctx context.Context, target string) string {
 	host := strings.TrimSuffix(target, ".")
 	if _, err := netip.ParseAddr(host); err == nil || (!strings.Contains(host, ".") && localaddr.This().IsListed(ctx, host)) {

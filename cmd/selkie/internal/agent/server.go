@@ -41,9 +41,9 @@ func (g *agent) loadTokens(p *plan, began time.Time) {
 	g.tokens.load(tokenSource{p.token, newTokenFile(p.set)}, tokenSource{p.metricsToken, metricsFile}, began)
 }
 
-// handler returns the admin API server, extended with the routes that only an agent has. It requires no token yet. profiling says
-// whether profiles are also served over HTTP. The limits on requests follow from maxFiles, which is
-// the number of files that the process may open.
+// handler returns the admin API server, extended with the routes that only an agent has. It
+// requires no token yet. profiling says whether profiles are also served over HTTP. The limits on
+// requests follow from maxFiles, which is the number of files that the process may open.
 func (g *agent) handler(profiling bool, maxFiles int) *server.Server {
 	g.refusals = newRefusalLog(g.log)
 	more := []prometheus.Collector{
@@ -134,8 +134,9 @@ func (g *agent) postTags(_ context.Context, req api.TagsRequest) (any, error) {
 }
 
 func (g *agent) postReload(w http.ResponseWriter, r *http.Request) {
-	// A replaced token is good for one reload, and another request may use it while this one waits for its turn.
-	// Once its turn has come, the request gets its answer, although the reload may revoke its token.
+	// A replaced token is good for one reload, and another request may use it while this one waits
+	// for its turn. Once its turn has come, the request gets its answer, although the reload may
+	// revoke its token.
 	changed, err := g.reloadIf(func() bool { return g.server.Accepts(r) && server.Exempt(r) })
 	switch {
 	case errors.Is(err, errRevoked):

@@ -74,7 +74,8 @@ func (l *leaseRoutes) postEvict(ctx context.Context, req api.EvictRequest) (any,
 	return client.Holders{Holders: l.describeHolders(holder)}, leaseError(err)
 }
 
-// describeHolders returns a list that is not nil. It skips the zero Holder, which stands for a free lease.
+// describeHolders returns a list that is not nil. It skips the zero Holder, which stands for a free
+// lease.
 func (l *leaseRoutes) describeHolders(holders ...leader.Holder) []client.Holder {
 	return l.describeAll(slices.DeleteFunc(slices.Clone(holders), func(h leader.Holder) bool { return h == leader.Holder{} }))
 }

@@ -19,7 +19,8 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// These are the timeouts for reaching a majority of the voters. Each is long enough for an election.
+// These are the timeouts for reaching a majority of the voters. Each is long enough for an
+// election.
 const (
 	answerTime = 3 * time.Second
 	foundTime  = 10 * time.Second
@@ -38,7 +39,8 @@ func within(ctx context.Context, limit time.Duration) (context.Context, context.
 	return context.WithTimeoutCause(ctx, limit, errTimeIsUp)
 }
 
-// leaseRoutes serves the lease API. leader.Group batches the requests, so they cannot overload the voters.
+// leaseRoutes serves the lease API. leader.Group batches the requests, so they cannot overload the
+// voters.
 type leaseRoutes struct {
 	node      *selkie.Node
 	group     *leader.Group
@@ -49,8 +51,9 @@ type leaseRoutes struct {
 	waits     chan struct{} // waits has a value for each request that waits for a lease.
 }
 
-// routes returns the lease routes for a server that handles up to maxRequests lease requests at once. Requests that wait for a
-// lease may use only three quarters of those slots, so that they cannot block renewals.
+// routes returns the lease routes for a server that handles up to maxRequests lease requests at
+// once. Requests that wait for a lease may use only three quarters of those slots, so that they
+// cannot block renewals.
 func (s *leaseService) routes(node *selkie.Node, a *announcer, d *drainer, maxRequests int, serving func() *server.Server) server.Routes {
 	l := &leaseRoutes{
 		node: node, group: s.group, local: s.local, announcer: a, drainer: d, server: serving, waits: make(chan struct{}, maxRequests*3/4),
@@ -205,8 +208,9 @@ func leaseError(err error) error {
 	return server.WithStatus(status, "%s", reasonOf(err))
 }
 
-// reasonOf returns the text of an error from package leader, without the prefixes meant for Go programmers. It also strips the
-// timeout suffix, so that a client that retries gets the same reason.
+// reasonOf returns the text of an error from package leader, without the prefixes meant for Go
+// programmers. It also strips the timeout suffix, so that a client that retries gets the same
+// reason.
 func reasonOf(err error) string {
 	reason := strings.TrimPrefix(strings.TrimPrefix(err.Error(), leader.ErrInvalid.Error()+": "), "leader: ")
 	return strings.TrimSuffix(reason, ": "+errTimeIsUp.Error())

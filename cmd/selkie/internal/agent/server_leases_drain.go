@@ -9,17 +9,20 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// This file keeps a lease with services away from a drained agent, where those services would have no endpoint.
+// This file keeps a lease with services away from a drained agent, where those services would have
+// no endpoint.
 
 // drainPoll is how often a waiting lease request checks whether a drain has begun or ended.
 const drainPoll = 200 * time.Millisecond
 
-// isDrained reports whether a lease request names services, and either the agent or one of those services is drained.
+// isDrained reports whether a lease request names services, and either the agent or one of those
+// services is drained.
 func (l *leaseRoutes) isDrained(c leaseClaim) bool {
 	return len(c.services) > 0 && (l.drainer.isDrained() || l.announcer.hasDrain(c.services))
 }
 
-// mustStandBack reports whether a drain keeps a request from acquiring its lease. The present holder may still renew.
+// mustStandBack reports whether a drain keeps a request from acquiring its lease. The present
+// holder may still renew.
 func (l *leaseRoutes) mustStandBack(ctx context.Context, c leaseClaim) bool {
 	if !l.isDrained(c) || l.local.isHeldBy(c.lease, c.holder) {
 		return false
@@ -60,8 +63,9 @@ func (l *leaseRoutes) awaitDrained(ctx context.Context, c leaseClaim, want bool)
 	return true
 }
 
-// giveWay offers the lease of a drained holder to the standbys. If one is waiting, a graceful holder
-// must stop by itself, and any other is evicted. After an error, the next renewal tries again.
+// giveWay offers the lease of a drained holder to the standbys. If one is waiting, a graceful
+// holder must stop by itself, and any other is evicted. After an error, the next renewal tries
+// again.
 func (l *leaseRoutes) giveWay(ctx context.Context, c leaseClaim, grant leader.Grant, isGraceful bool) (mustStop bool) {
 	isDrained := l.isDrained(c)
 	wasDrained := l.local.noteDrain(c.lease, isDrained)

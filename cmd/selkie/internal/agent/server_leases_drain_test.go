@@ -16,7 +16,8 @@ import (
 
 var primary = selkie.Service{Name: "db", Addr: netip.AddrPortFrom(netip.Addr{}, 5432)}
 
-// A contender stands for the lease "db" again and again, as "selkie lead --service" does under a service manager.
+// A contender stands for the lease "db" again and again, as "selkie lead --service" does under a
+// service manager.
 type contender struct{ holds atomic.Bool }
 
 func contend(t *testing.T, r *leaseRig, services ...selkie.Service) *contender {
@@ -44,7 +45,8 @@ func (c *contender) takeTurn(ctx context.Context, api *client.Client, claim clie
 	_ = api.ReleaseClaim(ctx, claim)
 }
 
-// offersOfDB lists the members that offer the service without a failure, and marks the offers that have a token.
+// offersOfDB lists the members that offer the service without a failure, and marks the offers that
+// have a token.
 func offersOfDB(r *leaseRig) (offers string) {
 	for m := range r.node.Members() {
 		for s := range m.Services() {

@@ -14,7 +14,8 @@ import (
 
 const maxServiceRequest = 64 << 10
 
-// checkMember returns an error if this member has left the cluster, because nobody would see a change to its services.
+// checkMember returns an error if this member has left the cluster, because nobody would see a
+// change to its services.
 func (g *agent) checkMember() error {
 	if g.node.Self().State == selkie.Left {
 		return server.Conflict(errors.New("this member has left the cluster"))

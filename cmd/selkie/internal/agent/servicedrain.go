@@ -64,7 +64,8 @@ func (d *serviceDrainer) resume(name string) (wasDrained bool, err error) {
 	return true, nil
 }
 
-// savedServiceDrains finds the services that were drained before the start. A damaged file loses only the reason.
+// savedServiceDrains finds the services that were drained before the start. A damaged file loses
+// only the reason.
 func (v *validator) savedServiceDrains(_ context.Context, p *plan) error {
 	f := newDrainFile(v.set.dataDir)
 	if f == nil || v.started != nil {

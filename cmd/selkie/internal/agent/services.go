@@ -13,12 +13,15 @@ import (
 )
 
 const (
-	// Until its first success, a check is repeated after retryPause if its interval is longer, so that a server that
-	// is starting gets work soon. That ends after retryTime, because the server may never start.
+	// Until its first success, a check is repeated after retryPause if its interval is longer, so
+	// that a server that is starting gets work soon. That ends after retryTime, because the server
+	// may never start.
 	retryPause, retryTime = time.Second, 10 * time.Minute
-	// confirmPause is how soon a check is repeated if its result contradicts the state of the service.
+	// confirmPause is how soon a check is repeated if its result contradicts the state of the
+	// service.
 	confirmPause = 2 * time.Second
-	// failureLogInterval is the least time between two log lines about failures that do not change a service's state.
+	// failureLogInterval is the least time between two log lines about failures that do not change
+	// a service's state.
 	failureLogInterval = time.Minute
 )
 
@@ -40,7 +43,8 @@ type serviceSet struct {
 type service struct {
 	offer
 	state checkState
-	// Until a changed check has its first result, former's address and labels are announced, as only they were checked.
+	// Until a changed check has its first result, former's address and labels are announced, as
+	// only they were checked.
 	former selkie.Service
 
 	failures      uint64 // failures counts the failed runs of the check.
@@ -68,7 +72,8 @@ func newServiceSet(a *announcer, log *slog.Logger) *serviceSet {
 	return &serviceSet{announcer: a, log: log, run: healthCheck.run, services: make(map[string]*service)}
 }
 
-// inherit takes the state that a service had before a restart. It must precede the first call of configure.
+// inherit takes the state that a service had before a restart. It must precede the first call of
+// configure.
 func (s *serviceSet) inherit(former selkie.Service) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,8 +81,8 @@ func (s *serviceSet) inherit(former selkie.Service) {
 	s.services[s.keyFor(o, false)] = &service{offer: o, state: checkState{failure: strings.TrimPrefix(former.Failure, servicetag.StandbyPrefix)}}
 }
 
-// keyFor returns the map key of the existing instance that matches o, or a new key. If a service has only one instance, it
-// matches even after its address has changed.
+// keyFor returns the map key of the existing instance that matches o, or a new key. If a service
+// has only one instance, it matches even after its address has changed.
 func (s *serviceSet) keyFor(o offer, isOnly bool) string {
 	var namesakes []string
 	for key, old := range s.services {
@@ -95,8 +100,8 @@ func (s *serviceSet) keyFor(o offer, isOnly bool) string {
 	return strconv.Itoa(s.keys)
 }
 
-// configure replaces the services. A service keeps its state if its check is unchanged, and otherwise until the new check has a
-// result. After an error nothing has changed.
+// configure replaces the services. A service keeps its state if its check is unchanged, and
+// otherwise until the new check has a result. After an error nothing has changed.
 func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,7 +138,8 @@ func announcements(services map[string]*service) (all []selkie.Service) {
 	return all
 }
 
-// switchChecks stops the health checks that next removes or changes, and starts the new and changed ones.
+// switchChecks stops the health checks that next removes or changes, and starts the new and changed
+// ones.
 func (s *serviceSet) switchChecks(next map[string]*service) {
 	isKept := func(name string) bool {
 		old, now := s.services[name], next[name]
@@ -166,7 +172,8 @@ func (s *serviceSet) startCheck(name string, service *service) {
 	})
 }
 
-// repeat runs a check until ctx ends. A run that takes longer than the interval delays the next one.
+// repeat runs a check until ctx ends. A run that takes longer than the interval delays the next
+// one.
 func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck, timing checkTiming) {
 	for began := time.Now(); ctx.Err() == nil; {
 		next := time.After(timing.interval)
@@ -189,7 +196,8 @@ func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck,
 	}
 }
 
-// recordResult returns the state after a result. It ignores the result of a check that was stopped meanwhile.
+// recordResult returns the state after a result. It ignores the result of a check that was stopped
+// meanwhile.
 func (s *serviceSet) recordResult(ctx context.Context, key string, r checkResult) checkState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -236,7 +244,8 @@ func (s *serviceSet) publish() {
 
 func (s *serviceSet) recheck() { s.recheckNamed("") }
 
-// recheckNamed forgets the results of a service's checks, and runs the checks at once. The empty name means all services.
+// recheckNamed forgets the results of a service's checks, and runs the checks at once. The empty
+// name means all services.
 func (s *serviceSet) recheckNamed(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,7 +19,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// A checkBench is a serviceSet whose checks fail with a reason that the test sets, or hang if that is "timeout".
+// A checkBench is a serviceSet whose checks fail with a reason that the test sets, or hang if that
+// is "timeout".
 type checkBench struct {
 	*serviceSet
 	t    *testing.T

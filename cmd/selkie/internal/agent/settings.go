@@ -156,7 +156,8 @@ func (s *settings) set(l layer) error {
 	return nil
 }
 
-// isSameValue compares two values of a flag by their effect, so two paths to the same file are equal.
+// isSameValue compares two values of a flag by their effect, so two paths to the same file are
+// equal.
 func isSameValue(flag, a, b string) bool {
 	if !slices.Contains(pathFlags, flag) {
 		return a == b
@@ -164,8 +165,8 @@ func isSameValue(flag, a, b string) bool {
 	return isSamePath(a, b) || (flag == "key-file" && isSamePath(a, unitKeyFile) && isUnitCredential(b))
 }
 
-// warnOfOverride says that one source of a setting replaces another. It shows only paths, because a command or the URL
-// of a health check may contain a password.
+// warnOfOverride says that one source of a setting replaces another. It shows only paths, because a
+// command or the URL of a health check may contain a password.
 func (s *settings) warnOfOverride(flag, loser, winner string) {
 	if slices.Contains(pathFlags, flag) {
 		winner += fmt.Sprintf(" with %.200q", s.flags.Lookup(flag).Value)
@@ -288,7 +289,8 @@ func (s *settings) differs(o *settings) []string {
 	return names
 }
 
-// effect returns the value of a flag in a form that can be compared. Two flags have a default that depends on others.
+// effect returns the value of a flag in a form that can be compared. Two flags have a default that
+// depends on others.
 func (s *settings) effect(flag string) string {
 	if (flag == "leave-timeout" || flag == "restart-grace") && s.given[flag] == "" {
 		return ""

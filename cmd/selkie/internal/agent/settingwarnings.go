@@ -14,10 +14,11 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// This file warns of settings that are valid, but have no effect or cannot work. They are not errors, because
-// agents that run with them must keep starting.
+// This file warns of settings that are valid, but have no effect or cannot work. They are not
+// errors, because agents that run with them must keep starting.
 
-// warnOfBlanks warns of whitespace around names. It is not trimmed, because a running cluster may depend on it.
+// warnOfBlanks warns of whitespace around names. It is not trimmed, because a running cluster may
+// depend on it.
 func (s *settings) warnOfBlanks() {
 	if s.cluster != input.Trim(s.cluster) {
 		s.warn("%s %.80q: the blanks are part of the name of the cluster", s.called("cluster"), s.cluster)
@@ -48,7 +49,8 @@ var (
 	bracedVariable = regexp.MustCompile(`\$\{\w+\}`) // In a URL, the other forms may be part of a password.
 )
 
-// warnOfVariables warns of variables in the values of settings, except in commands, where the shell expands them.
+// warnOfVariables warns of variables in the values of settings, except in commands, where the shell
+// expands them.
 func (s *settings) warnOfVariables() {
 	for _, name := range slices.Sorted(maps.Keys(s.given)) {
 		pattern, remedy := anyVariable, "write the value itself"
@@ -69,7 +71,8 @@ func (s *settings) warnOfVariables() {
 	}
 }
 
-// warnOfIdleSettings warns of settings that have no effect without another one, or because they are zero.
+// warnOfIdleSettings warns of settings that have no effect without another one, or because they are
+// zero.
 func (v *validator) warnOfIdleSettings(context.Context, *plan) error {
 	s := v.set
 	hasDNS, isFoca := input.Trim(s.dns.addr) != "", s.wire.Wire().Foreign()
@@ -99,7 +102,8 @@ func (v *validator) warnOfIdleSettings(context.Context, *plan) error {
 	return nil
 }
 
-// warnOfVoters warns of a list of voters that was probably meant to include this member, or cannot match any.
+// warnOfVoters warns of a list of voters that was probably meant to include this member, or cannot
+// match any.
 func (v *validator) warnOfVoters(voters []string) {
 	s := v.set
 	address := slices.IndexFunc(voters, looksLikeAddress)
@@ -121,17 +125,20 @@ func looksLikeAddress(name string) bool {
 	return err == nil && (isIP || !lacksPort(name))
 }
 
-// isSameHost reports whether two names differ at most in their letter case, or in a domain that one of them lacks.
+// isSameHost reports whether two names differ at most in their letter case, or in a domain that one
+// of them lacks.
 func isSameHost(a, b string) bool {
 	a = strings.ToLower(a) + "."
 	b = strings.ToLower(b) + "."
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-// remoteSeedTime is how long an agent on loopback waits for name servers to say where its seeds are.
+// remoteSeedTime is how long an agent on loopback waits for name servers to say where its seeds
+// are.
 const remoteSeedTime = time.Second / 2
 
-// warnOfLoopback warns of an agent on loopback that has a seed on another machine. It must run after v.seeds.
+// warnOfLoopback warns of an agent on loopback that has a seed on another machine. It must run
+// after v.seeds.
 func (v *validator) warnOfLoopback(ctx context.Context, p *plan) error {
 	s := v.set
 	flag, ip := "bind", p.bind.Addr()

@@ -12,7 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// timeout(1) runs its command in another process group. Each process holds the pipe open while it lives.
+// timeout(1) runs its command in another process group. Each process holds the pipe open while it
+// lives.
 func TestDescendantsInAnotherProcessGroupEndWithTheCommand(t *testing.T) {
 	for name, script := range map[string]string{
 		"killed":   `timeout 100 sh -c 'echo started; exec sleep 100'; echo done`,

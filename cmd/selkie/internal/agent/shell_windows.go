@@ -4,8 +4,8 @@ import "syscall"
 
 const shellName, shellFlag = "cmd", "/C"
 
-// prepare hands the text to cmd as it is. Package exec would escape its quotes in a way that cmd does not
-// read. With /S, cmd removes just the outer quotes.
+// prepare hands the text to cmd as it is. Package exec would escape its quotes in a way that cmd
+// does not read. With /S, cmd removes just the outer quotes.
 func (c child) prepare(text string) {
 	c.SysProcAttr = &syscall.SysProcAttr{CmdLine: shellName + " /S " + shellFlag + ` "` + text + `"`}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/selkie-go/selkie/internal/logqueue"
 )
 
-// signals are the signals for an agent. After the first signal to end, the process exits within a limited
-// time, even if something hangs. After the second one it exits at once. With --drain-time, the time limit starts after the drain,
-// and an extra signal cuts the drain short.
+// signals are the signals for an agent. After the first signal to end, the process exits within a
+// limited time, even if something hangs. After the second one it exits at once. With --drain-time,
+// the time limit starts after the drain, and an extra signal cuts the drain short.
 type signals struct {
 	end       chan struct{}      // end is closed at the first signal to end, or after the drain that follows it.
 	drain     chan time.Duration // drain gets the drain time at the first signal, unless that is zero.

@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A tagStore has the tags of an agent: those of its settings, and the changes since it started. A reload
-// replaces the former and keeps the latter.
+// A tagStore has the tags of an agent: those of its settings, and the changes since it started. A
+// reload replaces the former and keeps the latter.
 type tagStore struct {
 	set       func(map[string]string) error            // of the node
 	published func(key string) (value string, ok bool) // published reads a tag that the node announces.
@@ -37,7 +37,8 @@ func reservedTag(key string) error {
 	return fmt.Errorf("the tag %.80q belongs to --service, 'selkie drain' and 'selkie resume'", key)
 }
 
-// isOverruled reports whether a reserved tag that the user set was replaced or removed by a service, a drain or a resume.
+// isOverruled reports whether a reserved tag that the user set was replaced or removed by a
+// service, a drain or a resume.
 func (s *tagStore) isOverruled(key, value string) bool {
 	if !servicetag.IsReserved(key) {
 		return false

@@ -21,12 +21,13 @@ type tokenGuard interface {
 	SetMetricsTokens(accepted ...string)
 }
 
-// A tokenSet decides which tokens the admin API accepts. A token comes from the start, a reload or a [tokenWatcher],
-// and takes effect only if it passes the checks in tokenrules.go. An admin token that a watcher has replaced can still
-// request a reload, so that an operator can write a new token and then reload with the old one. A successful reload
-// revokes it.
+// A tokenSet decides which tokens the admin API accepts. A token comes from the start, a reload or
+// a [tokenWatcher], and takes effect only if it passes the checks in tokenrules.go. An admin token
+// that a watcher has replaced can still request a reload, so that an operator can write a new token
+// and then reload with the old one. A successful reload revokes it.
 //
-// Its methods may be called concurrently. They never wait for the disk, except for a limited time in refresh.
+// Its methods may be called concurrently. They never wait for the disk, except for a limited time
+// in refresh.
 type tokenSet struct {
 	guard tokenGuard
 	log   *slog.Logger
@@ -52,14 +53,16 @@ type tokenSlot struct {
 	since    time.Time    // since is when the file became unusable.
 }
 
-// A tokenSource is a token that the start or a reload has read, and the file in which replacement tokens will appear.
+// A tokenSource is a token that the start or a reload has read, and the file in which replacement
+// tokens will appear.
 type tokenSource struct {
 	token input.Token
 	file  tokenFile
 }
 
-// load puts the tokens of a start or a reload in force, revokes all earlier ones, and watches their files from now on. The tokens
-// were read after began. The admin token is zero for a Unix socket, which needs none.
+// load puts the tokens of a start or a reload in force, revokes all earlier ones, and watches their
+// files from now on. The tokens were read after began. The admin token is zero for a Unix socket,
+// which needs none.
 func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,7 +80,8 @@ func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
 
 // follow records the token that a start or a reload has read after began.
 func (s *tokenSlot) follow(source tokenSource, began time.Time) {
-	// If the file changed during a slow reload, the token of that reload is outdated and must not come back.
+	// If the file changed during a slow reload, the token of that reload is outdated and must not
+	// come back.
 	if source.file.path != s.path || !s.replaced.After(began) {
 		s.latest = tokenReading{token: source.token}
 	}
@@ -91,7 +95,8 @@ func (t *tokenSet) watch(s *tokenSlot, file tokenFile) {
 	}
 	s.watcher = watchToken(file, s.latest, func(from *tokenWatcher, reading tokenReading) {
 		if s == &t.admin && reading.failure == "" {
-			// A token that was written to both files must not have full control until the other file is polled.
+			// A token that was written to both files must not have full control until the other
+			// file is polled.
 			t.refreshSlot(context.Background(), &t.metrics)
 		}
 		t.update(s, from, reading)
@@ -123,15 +128,16 @@ func (s *tokenSlot) noteReplacement(log *slog.Logger) {
 	log.Info("the "+s.name+" token has changed", "file", s.path)
 }
 
-// decide makes each file's token the current one if it passes the checks. It always looks at both files, because a
-// change of one can make the other usable.
+// decide makes each file's token the current one if it passes the checks. It always looks at both
+// files, because a change of one can make the other usable.
 func (t *tokenSet) decide() {
 	t.admin.adopt(t.exposed.checkAdminToken(t.admin.latest.token), t.log)
 	t.metrics.adopt(checkMetricsToken(t.metrics.latest.token, t.admin.current), t.log)
 	t.exposed.add(t.metrics.current)
 }
 
-// adopt makes the latest token the current one, unless reading it has failed or a check has returned an objection.
+// adopt makes the latest token the current one, unless reading it has failed or a check has
+// returned an objection.
 func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 	failure := s.latest.failure
 	if objection != nil {
@@ -152,9 +158,11 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 	s.failure = failure
 }
 
-// enforce passes the tokens to the guard. A token loses its other rights before it becomes the metrics token.
+// enforce passes the tokens to the guard. A token loses its other rights before it becomes the
+// metrics token.
 func (t *tokenSet) enforce() {
-	// After several changes, the operator has either the token of the last reload or the one just replaced.
+	// After several changes, the operator has either the token of the last reload or the one just
+	// replaced.
 	var mayReload []string
 	for _, token := range []input.Token{t.reloaded, t.previous} {
 		if !t.exposed.contains(token) {

@@ -116,7 +116,8 @@ func (r *tokenRig) wantLogged(text string, count int) {
 	}
 }
 
-// wantWarnings checks the number of warnings other than those about the test's own refused requests.
+// wantWarnings checks the number of warnings other than those about the test's own refused
+// requests.
 func (r *tokenRig) wantWarnings(count int) {
 	r.t.Helper()
 	synctest.Wait()
@@ -233,7 +234,8 @@ func TestTokenCanBeChangedBack(t *testing.T) {
 	})
 }
 
-// wantTokenKeptWhile checks that the last valid token outlasts some damage to the file, which is logged once.
+// wantTokenKeptWhile checks that the last valid token outlasts some damage to the file, which is
+// logged once.
 func wantTokenKeptWhile(t *testing.T, reason string, damage func(*tokenRig)) {
 	t.Helper()
 	withTokenRig(t, func(_ *testing.T, r *tokenRig) {
@@ -304,7 +306,8 @@ func TestHungDiskDoesNotHangTheAPI(t *testing.T) {
 		if took := time.Since(began); took > 2*time.Second || reads.Load() != 1 {
 			t.Errorf("two refusals took %v, and %d reads hang", took, reads.Load())
 		}
-		// What the hung read returns in the end is outdated if the agent follows another file by then.
+		// What the hung read returns in the end is outdated if the agent follows another file by
+		// then.
 		other := r.tokenPath + "2"
 		r.write(other, "third")
 		r.configure(other)

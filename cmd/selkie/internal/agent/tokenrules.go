@@ -7,8 +7,8 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// This file has the checks that keep the admin token and the metrics token apart. The checks of a single file are in
-// socket.ReadTokenFile. The start, a reload and the watchers all use both.
+// This file has the checks that keep the admin token and the metrics token apart. The checks of a
+// single file are in socket.ReadTokenFile. The start, a reload and the watchers all use both.
 
 var (
 	errSharedToken  = errors.New("the metrics token must differ from the admin token, or it would grant full control")
@@ -17,8 +17,9 @@ var (
 
 const maxMetricsHistory = 64
 
-// A metricsHistory holds the latest metrics tokens that have been in force, oldest first. Prometheus still has a token
-// after the agent has replaced it, so comparing the two files alone would let a swap give it full control.
+// A metricsHistory holds the latest metrics tokens that have been in force, oldest first.
+// Prometheus still has a token after the agent has replaced it, so comparing the two files alone
+// would let a swap give it full control.
 type metricsHistory []input.Token
 
 func (h *metricsHistory) add(token input.Token) {

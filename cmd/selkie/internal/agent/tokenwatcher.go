@@ -13,10 +13,12 @@ import (
 )
 
 const (
-	// tokenPollInterval is the time between two reads of the token file while no request asks for one.
+	// tokenPollInterval is the time between two reads of the token file while no request asks for
+	// one.
 	tokenPollInterval = time.Second
-	// tokenSettleTime is the shortest time between two reads. A change counts only if two consecutive reads
-	// agree, so that the first part of a token that is being written does not become the token.
+	// tokenSettleTime is the shortest time between two reads. A change counts only if two
+	// consecutive reads agree, so that the first part of a token that is being written does not
+	// become the token.
 	tokenSettleTime = 100 * time.Millisecond
 	// tokenRefreshTimeout is how long a request with an unknown token waits for the disk.
 	tokenRefreshTimeout = time.Second
@@ -46,8 +48,9 @@ type tokenReading struct {
 	failure string
 }
 
-// A tokenWatcher polls a token file. It compares the content, because two tokens usually have the same size and may have the same
-// modification time. Only its own goroutine touches the disk, and nothing waits for that goroutine to exit.
+// A tokenWatcher polls a token file. It compares the content, because two tokens usually have the
+// same size and may have the same modification time. Only its own goroutine touches the disk, and
+// nothing waits for that goroutine to exit.
 type tokenWatcher struct {
 	file    tokenFile
 	changed func(*tokenWatcher, tokenReading)
@@ -59,7 +62,8 @@ type tokenWatcher struct {
 	checked chan struct{} // checked is closed when the next check that begins has ended.
 }
 
-// watchToken calls changed whenever the reading of a file differs from the one before, beginning with known.
+// watchToken calls changed whenever the reading of a file differs from the one before, beginning
+// with known.
 func watchToken(file tokenFile, known tokenReading, changed func(*tokenWatcher, tokenReading)) *tokenWatcher {
 	ctx, stop := context.WithCancel(context.Background())
 	w := &tokenWatcher{
@@ -96,7 +100,8 @@ func (w *tokenWatcher) beginCheck() chan struct{} {
 	return checked
 }
 
-// readSettled reads the file until two consecutive readings agree. ok is false if the watcher was stopped.
+// readSettled reads the file until two consecutive readings agree. ok is false if the watcher was
+// stopped.
 func (w *tokenWatcher) readSettled(previous tokenReading) (_ tokenReading, ok bool) {
 	for {
 		var reading tokenReading
@@ -125,7 +130,8 @@ func (w *tokenWatcher) sleep(d time.Duration, wake <-chan struct{}) bool {
 	return true
 }
 
-// refresh waits for a check that begins after the call, for at most tokenRefreshTimeout. Concurrent calls share one.
+// refresh waits for a check that begins after the call, for at most tokenRefreshTimeout. Concurrent
+// calls share one.
 func (w *tokenWatcher) refresh(ctx context.Context) {
 	w.mu.Lock()
 	checked := w.checked

@@ -7,8 +7,9 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// tidyTOML fixes common mistakes that TOML rejects. Outside of strings it drops comments, whatever their encoding, turns unusual
-// whitespace into spaces, and puts booleans in lower case. Lines keep their numbers, and a valid file keeps its meaning.
+// tidyTOML fixes common mistakes that TOML rejects. Outside of strings it drops comments, whatever
+// their encoding, turns unusual whitespace into spaces, and puts booleans in lower case. Lines keep
+// their numbers, and a valid file keeps its meaning.
 func tidyTOML(text string) []byte {
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n")
@@ -42,8 +43,8 @@ func tidyTOML(text string) []byte {
 	return tidy
 }
 
-// stringLength returns the length in bytes of the quoted string at the start of text, including the quotes. For an unterminated
-// string it returns len(text).
+// stringLength returns the length in bytes of the quoted string at the start of text, including the
+// quotes. For an unterminated string it returns len(text).
 func stringLength(text string) int {
 	quote := text[:1]
 	end := quote

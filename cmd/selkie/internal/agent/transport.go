@@ -87,7 +87,8 @@ func (s *settings) checkTransport() error {
 	return nil
 }
 
-// certificates loads the TLS files into p. The resulting TLS configuration reloads them when they change.
+// certificates loads the TLS files into p. The resulting TLS configuration reloads them when they
+// change.
 func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 	s, t := v.set, v.set.transport
 	if !t.isTLS() {
@@ -121,8 +122,9 @@ func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 	return nil
 }
 
-// rehearseTransport builds the configured transport on an in-memory network. A certificate that peers would reject causes only a
-// warning: the agent is not ready until the files are replaced, and then recovers without a restart.
+// rehearseTransport builds the configured transport on an in-memory network. A certificate that
+// peers would reject causes only a warning: the agent is not ready until the files are replaced,
+// and then recovers without a restart.
 func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport, error) {
 	if !v.set.transport.isTCP() {
 		return conn, nil

@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 )
 
-// writeCertificates writes the files of a member into the working directory, and others into directories below it.
+// writeCertificates writes the files of a member into the working directory, and others into
+// directories below it.
 func writeCertificates(t *testing.T) {
 	t.Helper()
 	ca, expired := certtest.NewCA("ca"), certtest.Member()

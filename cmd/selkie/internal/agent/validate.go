@@ -26,7 +26,8 @@ import (
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 
-// A plan holds validated settings, the contents of the files that they name, and their resolved addresses.
+// A plan holds validated settings, the contents of the files that they name, and their resolved
+// addresses.
 type plan struct {
 	set              *settings
 	node             selkie.Config // node lacks its log and its transport.
@@ -46,8 +47,8 @@ type plan struct {
 	listed map[string][]string // listed has the seeds in the files of --join, by path.
 }
 
-// A validator makes the plan for some settings. Start, reload and --check-config share it. It reads files and
-// looks up names, but changes nothing. Warnings go to the log.
+// A validator makes the plan for some settings. Start, reload and --check-config share it. It reads
+// files and looks up names, but changes nothing. Warnings go to the log.
 type validator struct {
 	set     *settings
 	log     *slog.Logger
@@ -110,8 +111,8 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	return p, nil
 }
 
-// addresses resolves --bind and --advertise. A reload keeps an address whose setting is unchanged, so that a failing name server
-// cannot hold up a new encryption key.
+// addresses resolves --bind and --advertise. A reload keeps an address whose setting is unchanged,
+// so that a failing name server cannot hold up a new encryption key.
 func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	s, before := v.set, v.started
 	sameBind := before != nil && before.set.bind == s.bind
@@ -141,8 +142,9 @@ func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	return nil
 }
 
-// addressError gives an error its exit code. If the address may appear later, a restart can help. That includes an unknown name,
-// because interfaces and hosts are often created while the agent starts.
+// addressError gives an error its exit code. If the address may appear later, a restart can help.
+// That includes an unknown name, because interfaces and hosts are often created while the agent
+// starts.
 func (s *settings) addressError(flag string, err error) error {
 	_, isAbsent := errors.AsType[localaddr.Absent](err)
 	_, isUnknown := errors.AsType[*localaddr.Unknown](err)
@@ -192,7 +194,8 @@ func (v *validator) protocol(_ context.Context, p *plan) (err error) {
 	return err
 }
 
-// seeds reads --join and its seed files. A missing or malformed file is not fatal, because the agent keeps rereading it.
+// seeds reads --join and its seed files. A missing or malformed file is not fatal, because the
+// agent keeps rereading it.
 func (v *validator) seeds(ctx context.Context, p *plan) error {
 	j, err := parseJoins(v.set.join, v.log)
 	if err != nil {
@@ -255,10 +258,11 @@ func openKeyFile(path string, readable bool) (*keyFile, error) {
 	return file, nil
 }
 
-// rehearse starts a trial node on an in-memory network, so that the library validates the settings and its rules need not be
-// repeated here.
+// rehearse starts a trial node on an in-memory network, so that the library validates the settings
+// and its rules need not be repeated here.
 func (v *validator) rehearse(ctx context.Context, p *plan) error {
-	// The trial node uses another port, or the real node would have to take a later generation than it.
+	// The trial node uses another port, or the real node would have to take a later generation than
+	// it.
 	at := netip.AddrPortFrom(p.advertised.Addr(), p.advertised.Port()%1000+1)
 	conn, err := mem.NewNetwork().Listen(at)
 	if err != nil {

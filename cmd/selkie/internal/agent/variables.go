@@ -12,8 +12,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// This file reads settings from environment variables. Env files, such as Docker's, leave quotes, comments and carriage returns
-// in the values. These are stripped where they cannot be intended, and otherwise kept with a warning.
+// This file reads settings from environment variables. Env files, such as Docker's, leave quotes,
+// comments and carriage returns in the values. These are stripped where they cannot be intended,
+// and otherwise kept with a warning.
 
 // osEnvironment returns the settings in the variables of this process.
 func osEnvironment() layer { return environment(os.Getenv) }
@@ -133,7 +134,8 @@ func splitServices(value string) (services []string) {
 	return services
 }
 
-// nextCheck matches the beginning of a check after another one. Other commas are part of a URL or a command.
+// nextCheck matches the beginning of a check after another one. Other commas are part of a URL or a
+// command.
 var nextCheck = regexp.MustCompile(`(?i)[,\n]\s*["']?[\w.:\[\]-]+=(\w+://|exec=)`)
 
 func splitChecks(value string) (checks []string) {
@@ -156,13 +158,14 @@ func variable(flag string) string {
 	return "SELKIE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// otherVariable matches the variables that are not meant as settings: the token, those that selkie gives to the commands
-// that it runs, the switches of its tests, and those that Kubernetes sets for a service whose name begins with selkie.
+// otherVariable matches the variables that are not meant as settings: the token, those that selkie
+// gives to the commands that it runs, the switches of its tests, and those that Kubernetes sets for
+// a service whose name begins with selkie.
 var otherVariable = regexp.MustCompile(`^SELKIE_(ADMIN_TOKEN|EVENT|MEMBER|INFORMED|LEASE_TOKEN|REAL|LONG|LARGE|UNSHARED|` +
 	`(\w+_)?(SERVICE_(HOST|PORT\w*)|PORT(_\d+_\w+)?))$`)
 
-// unknownVariables returns the variables that look like settings and are not. Each maps to the name that was probably meant, or
-// to "".
+// unknownVariables returns the variables that look like settings and are not. Each maps to the name
+// that was probably meant, or to "".
 func unknownVariables(environ []string) map[string]string {
 	names := cli.FlagNames(knownFlags())
 	meant := make(map[string]string)

@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
-// wait blocks until the agent has left the cluster and should exit. The admin endpoint must already be serving.
+// wait blocks until the agent has left the cluster and should exit. The admin endpoint must already
+// be serving.
 func (g *agent) wait() error {
 	signals := g.signals
 	manager := &notifier{socket: os.Getenv(notifyVariable), log: g.log}
@@ -59,8 +60,8 @@ func (g *agent) wait() error {
 	return nil
 }
 
-// awaitEnd returns when it is time to leave, the agent has left, or it has to start again at a new address. It calls
-// stopping if a drain comes first.
+// awaitEnd returns when it is time to leave, the agent has left, or it has to start again at a new
+// address. It calls stopping if a drain comes first.
 func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool, moved *move) {
 	for {
 		select {
@@ -83,7 +84,8 @@ func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool, mov
 	}
 }
 
-// leave leaves the cluster within --leave-timeout. For a restart it makes the other members and the next process keep the services.
+// leave leaves the cluster within --leave-timeout. For a restart it makes the other members and the
+// next process keep the services.
 func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	if isRestart {
 		g.log.Info("keeping the services for a restart")
@@ -92,8 +94,8 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	// The protocol has a little less time, so that it can report that no member has acked.
 	ctx, cancel := context.WithTimeout(ctx, g.set.leaveLimit()+time.Second/4)
 	defer cancel()
-	// A voter can hand over its Raft role only while it is a member. Leases depend on the handover, so it gets most of the
-	// timeout.
+	// A voter can hand over its Raft role only while it is a member. Leases depend on the handover,
+	// so it gets most of the timeout.
 	g.leases.close(g.set.leaveLimit() * 4 / 5)
 	if g.dns != nil {
 		_ = g.dns.Close() // A client tries again after silence, but may give up after SERVFAIL.
@@ -111,8 +113,9 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	return err
 }
 
-// leaveForMove prepares a restart at a new address, and returns the error with which the agent exits. The next process
-// tells the other members that this one has left, in case they cannot hear it any more.
+// leaveForMove prepares a restart at a new address, and returns the error with which the agent
+// exits. The next process tells the other members that this one has left, in case they cannot hear
+// it any more.
 func (g *agent) leaveForMove(m *move) error {
 	const patience = time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

@@ -9,7 +9,8 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 )
 
-// These variables ask a service to tell systemd regularly that it works, as sd_watchdog_enabled(3) describes.
+// These variables ask a service to tell systemd regularly that it works, as sd_watchdog_enabled(3)
+// describes.
 const (
 	watchdogTimeVariable    = "WATCHDOG_USEC"
 	watchdogProcessVariable = "WATCHDOG_PID"
@@ -24,9 +25,9 @@ func watchdogTime() time.Duration {
 	return time.Duration(microseconds) * time.Microsecond
 }
 
-// feedWatchdog notifies systemd four times per limit, until ctx ends. Before each notification it calls awaitProtocol, which
-// returns once the protocol goroutine has answered. That goroutine never waits for the network or the disk, so only a stuck
-// process misses the deadline.
+// feedWatchdog notifies systemd four times per limit, until ctx ends. Before each notification it
+// calls awaitProtocol, which returns once the protocol goroutine has answered. That goroutine never
+// waits for the network or the disk, so only a stuck process misses the deadline.
 func (n *notifier) feedWatchdog(ctx context.Context, limit time.Duration, awaitProtocol func()) {
 	if n.socket == "" || limit == 0 {
 		return

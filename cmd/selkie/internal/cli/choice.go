@@ -40,8 +40,8 @@ func Truth(word string) (value, ok bool) {
 	return false, false
 }
 
-// Forgive makes the booleans, numbers and durations of a set take any letter case, and blanks or quotes
-// around them.
+// Forgive makes the booleans, numbers and durations of a set take any letter case, and blanks or
+// quotes around them.
 func Forgive(flags *pflag.FlagSet) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !slices.Contains([]string{"bool", "int", "duration"}, f.Value.Type()) {

@@ -1,5 +1,5 @@
-// Package cli has what the commands and the agent share to talk to people: kinds of flags, suggestions
-// for mistakes, and lists in sentences.
+// Package cli has what the commands and the agent share to talk to people: kinds of flags,
+// suggestions for mistakes, and lists in sentences.
 package cli
 
 import (

@@ -40,8 +40,8 @@ type recordedList struct {
 	pflag.SliceValue
 }
 
-// FlagWarnings describes what parsing has dropped from a command line: values that a later one has replaced, and flags
-// that became the value of the flag before them.
+// FlagWarnings describes what parsing has dropped from a command line: values that a later one has
+// replaced, and flags that became the value of the flag before them.
 func FlagWarnings(flags *pflag.FlagSet) (warnings []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		var given []string
@@ -76,7 +76,8 @@ func isFlag(flags *pflag.FlagSet, text string) bool {
 	return len(text) == 2 && text[0] == '-' && flags.ShorthandLookup(text[1:]) != nil
 }
 
-// TagWarnings describes the key=value pairs of a setting that a later pair with the same key replaces.
+// TagWarnings describes the key=value pairs of a setting that a later pair with the same key
+// replaces.
 func TagWarnings(setting string, tags []string) (warnings []string) {
 	latest := make(map[string]string)
 	for _, tag := range tags {

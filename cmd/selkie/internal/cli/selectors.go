@@ -9,8 +9,8 @@ import (
 
 // This file warns of names that are valid, but that callers will not find as the user expects.
 
-// domainEndings are common last parts of host names. Endings that are also likely names of services,
-// such as app and dev, are left out.
+// domainEndings are common last parts of host names. Endings that are also likely names of
+// services, such as app and dev, are left out.
 var domainEndings = []string{
 	"com", "net", "org", "edu", "gov", "io", "co",
 	"au", "br", "ch", "cn", "de", "eu", "fr", "jp", "nl", "ru", "uk", "us",

@@ -94,8 +94,8 @@ func Misspelt(word string, names []string) string {
 
 func plain(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
 
-// distance returns how many bytes must be inserted, removed, replaced or swapped with the next one to
-// turn a into b.
+// distance returns how many bytes must be inserted, removed, replaced or swapped with the next one
+// to turn a into b.
 func distance(a, b string) int {
 	rows := make([][]int, len(a)+1) // the distance of the first i bytes of a and j of b
 	for i := range rows {

@@ -44,8 +44,9 @@ func Shorten(text string, limit int) string {
 	return text[:fit(text, limit-1)] + "…"
 }
 
-// Wrap breaks a line at spaces so that no part takes more than limit cells. All parts but the first are indented by
-// indent spaces, or by half of the limit if that is less. A word that does not fit on a line of its own is split.
+// Wrap breaks a line at spaces so that no part takes more than limit cells. All parts but the first
+// are indented by indent spaces, or by half of the limit if that is less. A word that does not fit
+// on a line of its own is split.
 func Wrap(line string, limit, indent int) []string {
 	limit = max(limit, 4) // room for the indent and a wide character
 	indent = min(indent, limit/2)

@@ -30,8 +30,8 @@ func PrivateFile(t *testing.T, name string, content []byte) string {
 	return path
 }
 
-// SocketDir is like t.TempDir, but returns a path that is short enough for unix sockets. Their paths have at
-// most 103 bytes on macOS, where TMPDIR alone takes half of that.
+// SocketDir is like t.TempDir, but returns a path that is short enough for unix sockets. Their
+// paths have at most 103 bytes on macOS, where TMPDIR alone takes half of that.
 func SocketDir(t testing.TB) string {
 	t.Helper()
 	parent := "/tmp"

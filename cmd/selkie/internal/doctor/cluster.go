@@ -112,7 +112,8 @@ func clocks(e *Evidence) (found []Finding) {
 	var off []string
 	level := Warning
 	for _, a := range e.surveys() {
-		// Each read its clock when the question arrived, which was at most this long after it was sent.
+		// Each read its clock when the question arrived, which was at most this long after it was
+		// sent.
 		ahead, margin := a.Clock.Sub(own.Clock), max(a.Elapsed-a.Took, own.Elapsed-own.Took, 0)
 		if how := explain.Offset(ahead, margin); how != explain.Offset(0, 0) {
 			off = append(off, e.called(a.Addr)+" is "+how)

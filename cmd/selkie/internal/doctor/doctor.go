@@ -1,5 +1,5 @@
-// Package doctor turns what an agent and the members of its cluster say into findings, each with what to do.
-// It does no IO.
+// Package doctor turns what an agent and the members of its cluster say into findings, each with
+// what to do. It does no IO.
 package doctor
 
 import (
@@ -64,8 +64,9 @@ const (
 // A Finding is one result of a check.
 type Finding = access.Finding
 
-// Examine returns at least one finding for each check. Those of certificates and revocations are made only with TLS,
-// and those of services, drains, leases, differing CAs and warnings only if there are any.
+// Examine returns at least one finding for each check. Those of certificates and revocations are
+// made only with TLS, and those of services, drains, leases, differing CAs and warnings only if
+// there are any.
 func Examine(e *Evidence) []Finding {
 	var all []Finding
 	packets := "udp"
@@ -99,7 +100,8 @@ func (e *Evidence) surveys() []Answer {
 	return slices.DeleteFunc(slices.Clone(e.Answers), func(a Answer) bool { return a.Error != "" })
 }
 
-// answering names those of some members that have answered the survey. The keys of the others may just be unknown.
+// answering names those of some members that have answered the survey. The keys of the others may
+// just be unknown.
 func (e *Evidence) answering(refs []client.MemberRef) string {
 	answers := e.surveys()
 	refs = slices.DeleteFunc(slices.Clone(refs), func(m client.MemberRef) bool {

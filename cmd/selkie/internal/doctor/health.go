@@ -6,7 +6,8 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 )
 
-// CheckHealth is the name of the check that repeats the agent's headline. The other checks have its details.
+// CheckHealth is the name of the check that repeats the agent's headline. The other checks have its
+// details.
 const CheckHealth = "health"
 
 // problemsOf returns a finding for each cause of the agent's problems that belong to a check.
@@ -33,7 +34,8 @@ func health(e *Evidence) []Finding {
 	return access.FindingsOf(concern.Kind{Level: e.Health.Level}.With(e.Health.Headline))
 }
 
-// Failures counts the findings that have failed. The headline counts only if no other check has found its cause.
+// Failures counts the findings that have failed. The headline counts only if no other check has
+// found its cause.
 func Failures(findings []Finding) int {
 	var headline, others int
 	for _, f := range findings {

@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// leases reports the voters, the holders and the problems of the group. It finds nothing in a cluster without one.
+// leases reports the voters, the holders and the problems of the group. It finds nothing in a
+// cluster without one.
 func leases(e *Evidence) (found []Finding) {
 	found = e.problemsOf("leases")
 	switch l := e.Leader; {

@@ -9,7 +9,8 @@ import (
 	"github.com/selkie-go/selkie/internal/access"
 )
 
-// A path is one that a member has tried to another one. Both have answered the survey, so both are alive.
+// A path is one that a member has tried to another one. Both have answered the survey, so both are
+// alive.
 type path struct {
 	from, to string
 	fault    string // how it failed; empty if it works

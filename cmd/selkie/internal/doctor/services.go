@@ -19,7 +19,8 @@ import (
 // maxServiceFindings is how many services get a finding of their own.
 const maxServiceFindings = 10
 
-// services names the services that have endpoints which are not usable. It finds nothing if there are no services.
+// services names the services that have endpoints which are not usable. It finds nothing if there
+// are no services.
 func services(e *Evidence) []Finding {
 	offers := describe.WithoutReplaced(slices.Clone(e.Offers))
 	if offers == nil {
@@ -45,7 +46,8 @@ func services(e *Evidence) []Finding {
 		}
 		kind := tally.Kind(knowsCluster)
 		unusable := slices.DeleteFunc(slices.Clone(same), func(o client.Service) bool { return o.Reason == "" })
-		// An endpoint that is drained, down or starting deserves a line even if the service is healthy.
+		// An endpoint that is drained, down or starting deserves a line even if the service is
+		// healthy.
 		if len(unusable) == len(same) || slices.ContainsFunc(unusable, func(o client.Service) bool { return !servicetag.IsStandby(o.Reason) }) {
 			reasons := cli.ListSome(unusable, func(o client.Service) string { return o.Member + " (" + o.Reason + ")" })
 			text := fmt.Sprintf("%s has %d of %d endpoints usable: %s", same[0].Name, len(same)-len(unusable), len(same), reasons)

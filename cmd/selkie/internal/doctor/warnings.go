@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 )
 
-// drains names the running members that are drained. Even without services, such a member owns no keys.
+// drains names the running members that are drained. Even without services, such a member owns no
+// keys.
 func drains(e *Evidence) []Finding {
 	drained := slices.DeleteFunc(slices.Clone(e.Members), func(m selkie.Member) bool { return !m.State.Active() || describe.Drain(m) == "" })
 	if len(drained) == 0 {
@@ -21,7 +22,8 @@ func drains(e *Evidence) []Finding {
 	return []Finding{{Level: Warning, Text: text, Remedy: "if the maintenance is over, run 'selkie resume' there"}}
 }
 
-// warnings turns the warnings of the agent into findings. Missing seeds are a failure if they leave it alone.
+// warnings turns the warnings of the agent into findings. Missing seeds are a failure if they leave
+// it alone.
 func warnings(e *Evidence) (found []Finding) {
 	if e.AreWarningsUnknown {
 		return []Finding{{Check: api.WarningSettings, Level: Skipped, Text: "the agent did not report on its settings, seeds and handlers; it may be too old"}}

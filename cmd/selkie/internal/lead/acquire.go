@@ -22,7 +22,8 @@ const (
 	lateGrants = 3
 )
 
-// acquire waits until the lease is held with enough time left to start the command, or until the options say to give up.
+// acquire waits until the lease is held with enough time left to start the command, or until the
+// options say to give up.
 func (t *tenure) acquire(ctx context.Context) error {
 	var said string
 	var err error
@@ -76,8 +77,8 @@ func (t *tenure) giveUp(last *Refusal) error {
 	return exit.Errorf(exit.LeaseUnknown, "did not get the lease %s, and cannot tell who holds it: %w", t.lease.Name(), last)
 }
 
-// try makes one attempt to get a grant. A grant that arrives late is renewed and not given back, because the other
-// contenders have been told that this one has the lease.
+// try makes one attempt to get a grant. A grant that arrives late is renewed and not given back,
+// because the other contenders have been told that this one has the lease.
 func (t *tenure) try(ctx context.Context) (err error) {
 	for range lateGrants {
 		t.sent = time.Now()
@@ -89,8 +90,9 @@ func (t *tenure) try(ctx context.Context) (err error) {
 	return &Refusal{Reason: "the grant took too long to arrive"}
 }
 
-// wait makes one waiting request. Its grant counts from before the wait, so a renewal follows at once. If the agent lets no
-// further request wait, an attempt without waiting still finds a lease that is free.
+// wait makes one waiting request. Its grant counts from before the wait, so a renewal follows at
+// once. If the agent lets no further request wait, an attempt without waiting still finds a lease
+// that is free.
 func (t *tenure) wait(ctx context.Context, most time.Duration) error {
 	pause := time.After(min(retryPause, most))
 	_, err := t.lease.Acquire(ctx, most)

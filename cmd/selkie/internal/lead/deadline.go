@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// clockCheck is the longest time between two looks at the clocks. A timer alone would miss a suspend of the machine.
+// clockCheck is the longest time between two looks at the clocks. A timer alone would miss a
+// suspend of the machine.
 const clockCheck = 100 * time.Millisecond
 
-// A deadline passes as soon as either of two clocks says so. The monotonic clock may stop during a suspend, and the
-// wall clock may be set back.
+// A deadline passes as soon as either of two clocks says so. The monotonic clock may stop during a
+// suspend, and the wall clock may be set back.
 type deadline struct{ monotonic, wall time.Time }
 
 func deadlineAt(t time.Time) deadline { return deadline{t, t.Round(0)} }
@@ -17,8 +18,8 @@ func deadlineAt(t time.Time) deadline { return deadline{t, t.Round(0)} }
 // left returns the time until the deadline, which is negative after it.
 func (d deadline) left() time.Duration { return min(time.Until(d.monotonic), time.Until(d.wall)) }
 
-// deadlineJSON is a deadline on its way to another process, which cannot use this one's monotonic readings. Left
-// does not count the time in transit, but Wall does.
+// deadlineJSON is a deadline on its way to another process, which cannot use this one's monotonic
+// readings. Left does not count the time in transit, but Wall does.
 type deadlineJSON struct {
 	Left time.Duration
 	Wall time.Time

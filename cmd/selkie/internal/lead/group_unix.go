@@ -13,7 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A group is the process group of a command, together with the orphans that the watchdog has adopted from it.
+// A group is the process group of a command, together with the orphans that the watchdog has
+// adopted from it.
 type group struct {
 	id       int
 	terminal *terminal
@@ -37,7 +38,8 @@ func startGroup(command, env []string, t *terminal) (*group, error) {
 	}
 	bindToWatchdog(c.SysProcAttr)
 	err := c.Start()
-	// The watchdog passes the terminal on from the background. Had it ignored the signal earlier, so would the command.
+	// The watchdog passes the terminal on from the background. Had it ignored the signal earlier,
+	// so would the command.
 	signal.Ignore(syscall.SIGTTOU)
 	if err != nil {
 		if c.SysProcAttr.Foreground {
@@ -109,7 +111,8 @@ func (g *group) kill() {
 	}
 }
 
-// targets returns the arguments of kill(2) for the process group, and for the children outside of it.
+// targets returns the arguments of kill(2) for the process group, and for the children outside of
+// it.
 func (g *group) targets() []int {
 	targets := []int{-g.id}
 	for _, pid := range children() {
@@ -120,7 +123,8 @@ func (g *group) targets() []int {
 	return targets
 }
 
-// wakeWith sends a signal, and resumes stopped processes so that they can act on it. They may have ended already.
+// wakeWith sends a signal, and resumes stopped processes so that they can act on it. They may have
+// ended already.
 func wakeWith(target int, s syscall.Signal) {
 	_ = unix.Kill(target, s)
 	_ = unix.Kill(target, unix.SIGCONT)

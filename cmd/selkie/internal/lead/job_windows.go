@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
-// A job is the job object that contains a command and its descendants. Its handle stays open until this process
-// ends, and then the system kills what is left in it.
+// A job is the job object that contains a command and its descendants. Its handle stays open until
+// this process ends, and then the system kills what is left in it.
 type job struct {
 	handle windows.Handle
 	exit   chan outcome

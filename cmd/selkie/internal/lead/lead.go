@@ -1,8 +1,9 @@
 // Package lead runs a command while it holds a lease, for "selkie lead".
 //
-// Two parts work together. The client gets the lease from an agent and renews it. With each renewal it sends a new
-// deadline to the watchdog, which runs the command and kills it if no later deadline arrives. On Unix the watchdog
-// is a process of its own, so the command ends in time even if the client is killed or frozen.
+// Two parts work together. The client gets the lease from an agent and renews it. With each renewal
+// it sends a new deadline to the watchdog, which runs the command and kills it if no later deadline
+// arrives. On Unix the watchdog is a process of its own, so the command ends in time even if the
+// client is killed or frozen.
 package lead
 
 import (
@@ -37,8 +38,9 @@ type Options struct {
 	Quiet   bool          // do not say that another holder has the lease
 }
 
-// Run waits for a lease, runs a command with the standard streams of this process, and releases the lease. The
-// context only limits the wait: after it, signals are forwarded to the command. Messages for people go to say.
+// Run waits for a lease, runs a command with the standard streams of this process, and releases the
+// lease. The context only limits the wait: after it, signals are forwarded to the command. Messages
+// for people go to say.
 //
 // If the command fails, the error is an [*exit.Error] with its status.
 func Run(ctx context.Context, lease Lease, command []string, options Options, say func(format string, args ...any)) error {
@@ -72,7 +74,8 @@ func Run(ctx context.Context, lease Lease, command []string, options Options, sa
 	return err
 }
 
-// untilQuit returns a context that SIGQUIT ends, as SIGTERM does. That is how the units of nginx and others stop a standby.
+// untilQuit returns a context that SIGQUIT ends, as SIGTERM does. That is how the units of nginx
+// and others stop a standby.
 func untilQuit(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	quit := make(chan os.Signal, 1)
@@ -92,7 +95,8 @@ func untilQuit(ctx context.Context) (_ context.Context, stop func()) {
 	}
 }
 
-// cannotRun returns the error for a command that does not start, with the exit code that a shell would use.
+// cannotRun returns the error for a command that does not start, with the exit code that a shell
+// would use.
 func cannotRun(name string, err error) error {
 	if wrapper, ok := errors.AsType[*exec.Error](err); ok {
 		err = wrapper.Err

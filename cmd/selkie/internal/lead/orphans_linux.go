@@ -9,15 +9,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// bindToWatchdog makes the watchdog adopt the command's orphans, so that it finds even those that have left the
-// process group. It also lets the command die with the watchdog.
+// bindToWatchdog makes the watchdog adopt the command's orphans, so that it finds even those that
+// have left the process group. It also lets the command die with the watchdog.
 func bindToWatchdog(attr *syscall.SysProcAttr) {
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // without it, the process group is still killed
 	attr.Pdeathsig = syscall.SIGKILL
 }
 
-// reapOrphans takes the exit statuses of all children, if this is process 1 of a container. Probes and "kubectl exec" leave
-// orphans to it. Its only child of its own is the watchdog, whose status is not needed.
+// reapOrphans takes the exit statuses of all children, if this is process 1 of a container. Probes
+// and "kubectl exec" leave orphans to it. Its only child of its own is the watchdog, whose status
+// is not needed.
 func reapOrphans() {
 	if os.Getpid() != 1 {
 		return

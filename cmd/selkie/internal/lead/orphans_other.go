@@ -4,7 +4,8 @@ package lead
 
 import "syscall"
 
-// On these systems orphans go to init, so a process that leaves the command's process group is out of reach.
+// On these systems orphans go to init, so a process that leaves the command's process group is out
+// of reach.
 
 func bindToWatchdog(*syscall.SysProcAttr) {}
 

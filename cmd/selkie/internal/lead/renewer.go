@@ -67,7 +67,8 @@ func (r *renewer) checkTime() {
 	}
 }
 
-// accept handles the answer to a renewal. A failure says nothing about the lease, unless another holder has it.
+// accept handles the answer to a renewal. A failure says nothing about the lease, unless another
+// holder has it.
 func (r *renewer) accept(answer renewal) {
 	r.checkTime()
 	r.pending = nil
@@ -130,8 +131,8 @@ func (r *renewer) loss(end outcome) error {
 	return r.whyLate()
 }
 
-// stop ends the outstanding request. It first waits a little for the answer, because a renewal that arrives after
-// the release would acquire the lease again.
+// stop ends the outstanding request. It first waits a little for the answer, because a renewal that
+// arrives after the release would acquire the lease again.
 func (r *renewer) stop(cancel context.CancelFunc) {
 	if r.pending != nil {
 		defer time.AfterFunc(r.grant.Step, cancel).Stop()

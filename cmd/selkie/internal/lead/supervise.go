@@ -44,7 +44,8 @@ type family interface {
 }
 
 const (
-	// leftoverTime is how long the processes that a command leaves behind have until SIGTERM, and from then until SIGKILL.
+	// leftoverTime is how long the processes that a command leaves behind have until SIGTERM, and
+	// from then until SIGKILL.
 	leftoverTime = 5 * time.Second
 	// killTime is how long the watchdog tries to kill processes. It may lack the permission.
 	killTime = 5 * time.Second
@@ -52,8 +53,8 @@ const (
 	killPause = 10 * time.Millisecond
 )
 
-// supervise starts a command on the first order, and returns when its processes are gone. The end of the orders
-// means that the client has died.
+// supervise starts a command on the first order, and returns when its processes are gone. The end
+// of the orders means that the client has died.
 func supervise(name string, start func(env []string) (family, error), orders <-chan order) outcome {
 	first := <-orders
 	if first.Grant == nil || first.Grant.left() <= 0 {
@@ -118,7 +119,8 @@ func (s *supervisor) watch(orders <-chan order) bool {
 	}
 }
 
-// overdue returns how long ago the processes that the command has left behind should have ended. It is negative before.
+// overdue returns how long ago the processes that the command has left behind should have ended. It
+// is negative before.
 func (s *supervisor) overdue() time.Duration {
 	switch {
 	case s.exitedAt.IsZero():
@@ -169,8 +171,8 @@ func (s *supervisor) pause() time.Duration {
 	return min(clockCheck, s.grant.left())
 }
 
-// killAll kills processes until none is left, and reports whether it has succeeded. It discards orders, so that the
-// client can go on renewing the lease.
+// killAll kills processes until none is left, and reports whether it has succeeded. It discards
+// orders, so that the client can go on renewing the lease.
 func killAll(f family, orders <-chan order) bool {
 	for began := time.Now(); time.Since(began) < killTime; {
 		f.kill()

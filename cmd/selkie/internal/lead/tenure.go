@@ -12,12 +12,13 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
-// A Lease makes the requests for one lease and one holder. Its methods are never called concurrently.
+// A Lease makes the requests for one lease and one holder. Its methods are never called
+// concurrently.
 type Lease interface {
 	// Name returns the name of the lease.
 	Name() string
-	// Acquire acquires or renews the lease, and waits up to a given time until it is free. An error that is worth
-	// another try is a [*Refusal].
+	// Acquire acquires or renews the lease, and waits up to a given time until it is free. An error
+	// that is worth another try is a [*Refusal].
 	Acquire(ctx context.Context, wait time.Duration) (client.Grant, error)
 	// Release releases the lease.
 	Release(ctx context.Context) error
@@ -33,7 +34,8 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Reason }
 
-// releaseTime limits the wait for a release. It covers an election, after which the lease soon expires anyway.
+// releaseTime limits the wait for a release. It covers an election, after which the lease soon
+// expires anyway.
 const releaseTime = 2 * time.Second
 
 var errLost = errors.New("lost the lease")
@@ -62,7 +64,8 @@ type watcher interface {
 	ended() <-chan outcome
 }
 
-// hold runs the command, renews the lease until the command has ended and the minimum time is over, and releases it.
+// hold runs the command, renews the lease until the command has ended and the minimum time is over,
+// and releases it.
 func (t *tenure) hold(dog watcher, signals <-chan os.Signal) (outcome, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -94,7 +97,8 @@ func (r *renewer) renewUntilTheEnd(ctx context.Context, signals <-chan os.Signal
 	}
 }
 
-// renewUntil renews the lease of a command that has ended, until a timer fires or a signal asks this process to end.
+// renewUntil renews the lease of a command that has ended, until a timer fires or a signal asks
+// this process to end.
 func (r *renewer) renewUntil(ctx context.Context, over <-chan time.Time, signals <-chan os.Signal) {
 	for r.lost == nil {
 		select {

@@ -26,8 +26,8 @@ var (
 	errMajority = &Refusal{Reason: "no majority"}
 )
 
-// A scene connects a tenure and a supervisor to a scripted agent and command, in virtual time. It is their Lease,
-// watcher and family.
+// A scene connects a tenure and a supervisor to a scripted agent and command, in virtual time. It
+// is their Lease, watcher and family.
 type scene struct {
 	// agent answers a request that was sent at a time. If it is nil, all requests are granted.
 	agent func(ctx context.Context, at, wait time.Duration) (client.Grant, error)
@@ -148,7 +148,8 @@ func between(from, to time.Duration, g client.Grant, err error) func(context.Con
 	}
 }
 
-// slow returns an agent that takes a time to grant the requests from the second one on, and freezes at a time.
+// slow returns an agent that takes a time to grant the requests from the second one on, and freezes
+// at a time.
 func slow(delay, freeze time.Duration) func(context.Context, time.Duration, time.Duration) (client.Grant, error) {
 	return func(ctx context.Context, at, _ time.Duration) (client.Grant, error) {
 		switch {

@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A terminal is the controlling terminal. The user's shell knows only the client's process group, so the watchdog
-// passes the terminal between that group and the command's. The methods of a nil terminal do nothing.
+// A terminal is the controlling terminal. The user's shell knows only the client's process group,
+// so the watchdog passes the terminal between that group and the command's. The methods of a nil
+// terminal do nothing.
 type terminal struct {
 	fd     int
 	client int // its process group
@@ -28,7 +29,8 @@ func openTerminal(client int) *terminal {
 	return &terminal{fd, client}
 }
 
-// foreground returns the process group that has a terminal, or 0 if it is not our controlling terminal.
+// foreground returns the process group that has a terminal, or 0 if it is not our controlling
+// terminal.
 func foreground(fd int) int {
 	group, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
 	if err != nil {
@@ -37,8 +39,9 @@ func foreground(fd int) int {
 	return group
 }
 
-// isWanted reports whether the command should get the terminal without asking. In a pipeline or with redirected
-// input it should not, because other processes of the client's group may be using the terminal.
+// isWanted reports whether the command should get the terminal without asking. In a pipeline or
+// with redirected input it should not, because other processes of the client's group may be using
+// the terminal.
 func (t *terminal) isWanted() bool {
 	return t != nil && foreground(syscall.Stdin) == t.client && foreground(syscall.Stdout) == t.client
 }
@@ -56,8 +59,8 @@ func (t *terminal) takeFrom(group int) bool {
 	return true
 }
 
-// stopped handles a command that a signal has stopped. If the terminal is the cause, the client's group stops too,
-// so that the shell sees one job that it can resume.
+// stopped handles a command that a signal has stopped. If the terminal is the cause, the client's
+// group stops too, so that the shell sees one job that it can resume.
 func (t *terminal) stopped(group int, by syscall.Signal) {
 	if t == nil {
 		return
@@ -73,7 +76,8 @@ func (t *terminal) stopped(group int, by syscall.Signal) {
 	}
 }
 
-// hasShell reports whether the client is a job of a shell. Otherwise nobody could resume it, as under "ssh -t".
+// hasShell reports whether the client is a job of a shell. Otherwise nobody could resume it, as
+// under "ssh -t".
 func (t *terminal) hasShell() bool {
 	session, err := unix.Getsid(os.Getpid())
 	return err == nil && session != t.client && t.client != 1 // to kill(2), group 1 means all processes

@@ -24,23 +24,23 @@ type report struct {
 	End   *outcome `json:",omitempty"`
 }
 
-// A watchdog is the process that runs the command. It has a process group of its own, so that signals to the group
-// of the client or of the command do not reach it.
+// A watchdog is the process that runs the command. It has a process group of its own, so that
+// signals to the group of the client or of the command do not reach it.
 type watchdog struct {
 	process *os.Process
 	socket  *os.File
 	end     chan outcome
 }
 
-// startWatchdog starts the watchdog, which waits for its first order. It starts before the wait for the lease,
-// because this program's file may be replaced by another release in the meantime.
+// startWatchdog starts the watchdog, which waits for its first order. It starts before the wait for
+// the lease, because this program's file may be replaced by another release in the meantime.
 func startWatchdog(command []string) (*watchdog, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	// The watchdog inherits its end under the same number. ExtraFiles would replace a descriptor 3 that is meant
-	// for the command.
+	// The watchdog inherits its end under the same number. ExtraFiles would replace a descriptor 3
+	// that is meant for the command.
 	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,8 @@ func (w *watchdog) await() outcome {
 	return end
 }
 
-// send also resumes the watchdog, in case that somebody has stopped it. If the watchdog is gone, await notices.
+// send also resumes the watchdog, in case that somebody has stopped it. If the watchdog is gone,
+// await notices.
 func (w *watchdog) send(o order) {
 	_ = w.process.Signal(syscall.SIGCONT)
 	_ = json.NewEncoder(w.socket).Encode(o)
@@ -94,13 +95,15 @@ func (w *watchdog) send(o order) {
 
 func (w *watchdog) ended() <-chan outcome { return w.end }
 
-// close ends a watchdog that has never got an order. Close alone has no effect while await is reading.
+// close ends a watchdog that has never got an order. Close alone has no effect while await is
+// reading.
 func (w *watchdog) close() {
 	_ = unix.Shutdown(int(w.socket.Fd()), unix.SHUT_WR)
 	w.socket.Close()
 }
 
-// Watchdog is the main function of the watchdog process. It takes the arguments that follow [WatchdogCommand].
+// Watchdog is the main function of the watchdog process. It takes the arguments that follow
+// [WatchdogCommand].
 func Watchdog(args []string) error {
 	if len(args) < 3 {
 		return errNotForUsers
@@ -147,8 +150,8 @@ func readOrders(socket *os.File) <-chan order {
 	return orders
 }
 
-// notifyOfForwarded asks for the signals that the command should get. One that is ignored, as under nohup, stays
-// so, and the command inherits that.
+// notifyOfForwarded asks for the signals that the command should get. One that is ignored, as under
+// nohup, stays so, and the command inherits that.
 func notifyOfForwarded(c chan<- os.Signal) {
 	for _, s := range []os.Signal{
 		syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGCONT,
@@ -159,8 +162,9 @@ func notifyOfForwarded(c chan<- os.Signal) {
 	}
 }
 
-// interrupt ends this process with SIGINT, because a shell aborts a script or loop only if its child dies that way.
-// If the terminal has sent Ctrl-C to the command alone, the rest of this process group gets the signal too.
+// interrupt ends this process with SIGINT, because a shell aborts a script or loop only if its
+// child dies that way. If the terminal has sent Ctrl-C to the command alone, the rest of this
+// process group gets the signal too.
 func interrupt(wholeGroup bool) {
 	target := os.Getpid()
 	if target == 1 {

@@ -35,7 +35,8 @@ func (w *watchdog) close()                { close(w.orders) }
 // Watchdog is not used on Windows.
 func Watchdog([]string) error { return errNotForUsers }
 
-// notifyOfForwarded keeps the client alive after Ctrl-C, which the console sends to the command too.
+// notifyOfForwarded keeps the client alive after Ctrl-C, which the console sends to the command
+// too.
 func notifyOfForwarded(c chan<- os.Signal) { signal.Notify(c, os.Interrupt, syscall.SIGTERM) }
 
 func interrupt(bool) {}

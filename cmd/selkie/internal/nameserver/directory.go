@@ -36,8 +36,9 @@ func (n reportingNode) Report() insight.Report { return insight.Of(n.Node) }
 // reportFor is how long the result of [Node.Report] is used. Asking takes the time of the protocol.
 const reportFor = 100 * time.Millisecond
 
-// A directory has the services and members of a node in the form that answers need. It reads the members again for the first
-// question after an event, and makes the records of a service only when it is asked for.
+// A directory has the services and members of a node in the form that answers need. It reads the
+// members again for the first question after an event, and makes the records of a service only when
+// it is asked for.
 type directory struct {
 	node    Node
 	isFresh atomic.Bool
@@ -62,8 +63,9 @@ type finding struct {
 	isListed bool // It is false for a service or a member that does not exist.
 }
 
-// find returns the records of a name, or false if the node cannot know them. The usual question, for the addresses of a
-// service that has some, needs no listing, and so does not wait for one after an event.
+// find returns the records of a name, or false if the node cannot know them. The usual question,
+// for the addresses of a service that has some, needs no listing, and so does not wait for one
+// after an event.
 func (d *directory) find(n name, wantsPorts bool) (_ finding, isKnown bool) {
 	var u usable
 	var err error
@@ -116,7 +118,8 @@ func (d *directory) isHost(l *listing, ip netip.Addr) bool {
 	})
 }
 
-// usable has the distinct endpoints of a service and their IPs, or the IPs of a member's name, in random order.
+// usable has the distinct endpoints of a service and their IPs, or the IPs of a member's name, in
+// random order.
 type usable struct {
 	endpoints []netip.AddrPort
 	v4, v6    []netip.Addr
@@ -166,7 +169,8 @@ func shuffled[T any](all []T) []T {
 	return all
 }
 
-// draw returns up to count items of a shuffled list, in a new random order. Its time does not grow with the list.
+// draw returns up to count items of a shuffled list, in a new random order. Its time does not grow
+// with the list.
 func draw[T any](all []T, count int) []T {
 	if len(all) == 0 {
 		return nil

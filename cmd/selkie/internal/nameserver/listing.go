@@ -16,7 +16,8 @@ type listing struct {
 	offers map[netip.AddrPort]memberOffers
 	ports  portHistory
 	self   netip.Addr // This is the address of this member.
-	// knowledge says whether the node has found its cluster, and whether it would learn of a new member.
+	// knowledge says whether the node has found its cluster, and whether it would learn of a new
+	// member.
 	knowledge insight.Knowledge
 
 	offered func() map[string]bool   // It has each NAME and LABEL.NAME that a listed member offers.
@@ -36,7 +37,8 @@ type hosts struct {
 	absent map[netip.Addr][]string // These services of other members may be stale endpoints.
 }
 
-// newListing decodes only the members that differ from those in the previous listing, which may be nil.
+// newListing decodes only the members that differ from those in the previous listing, which may be
+// nil.
 func newListing(members []selkie.Member, previous *listing, knowledge insight.Knowledge) *listing {
 	if previous == nil {
 		previous = new(listing)

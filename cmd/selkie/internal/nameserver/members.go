@@ -8,14 +8,16 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// memberNameForm matches the names of members that DNS can look up. Like many host names, they may have several labels.
+// memberNameForm matches the names of members that DNS can look up. Like many host names, they may
+// have several labels.
 var memberNameForm = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*$`)
 
 // maxMemberName is the length of the longest domain name.
 const maxMemberName = 253
 
-// memberRecords returns the addresses of the members by their names in lower case. The parents of a name with dots
-// have an entry too, because NXDOMAIN would tell a resolver that nothing exists below them (RFC 8020).
+// memberRecords returns the addresses of the members by their names in lower case. The parents of a
+// name with dots have an entry too, because NXDOMAIN would tell a resolver that nothing exists
+// below them (RFC 8020).
 func memberRecords(members []selkie.Member) map[string]usable {
 	byName := make(map[string][]selkie.Member)
 	for _, m := range members {
@@ -36,9 +38,10 @@ func memberRecords(members []selkie.Member) map[string]usable {
 	return all
 }
 
-// addressesOf returns the addresses for the members that have one name: those of the active ones, or else that of the
-// one that started last, unless it has left for good. A name says where a machine is, and not whether it is healthy.
-// Operators look it up to repair a member that is down, and it may be this agent that is cut off.
+// addressesOf returns the addresses for the members that have one name: those of the active ones,
+// or else that of the one that started last, unless it has left for good. A name says where a
+// machine is, and not whether it is healthy. Operators look it up to repair a member that is down,
+// and it may be this agent that is cut off.
 func addressesOf(namesakes []selkie.Member) usable {
 	var at []selkie.Endpoint
 	latest := namesakes[0]

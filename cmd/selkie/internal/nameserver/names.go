@@ -16,7 +16,8 @@ const maxDomain = 253 - len("_._tcp.") - servicetag.MaxName
 
 var domainForm = regexp.MustCompile(`^([a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?\.)+$`)
 
-// CheckDomain returns an error unless a server can answer for a domain. Case and a final dot do not matter.
+// CheckDomain returns an error unless a server can answer for a domain. Case and a final dot do not
+// matter.
 func CheckDomain(domain string) error {
 	if bare := strings.TrimSuffix(domain, "."); len(bare) > maxDomain || !domainForm.MatchString(bare+".") {
 		return fmt.Errorf("%q is not a domain such as selkie.internal: use letters, digits, inner hyphens and dots, at most %d", domain, maxDomain)
@@ -24,7 +25,8 @@ func CheckDomain(domain string) error {
 	return nil
 }
 
-// memberLabel follows the names of members. The name of a service has no dot, so the two never collide.
+// memberLabel follows the names of members. The name of a service has no dot, so the two never
+// collide.
 const memberLabel = "member"
 
 // A form is what kind of name a question has.

@@ -33,7 +33,8 @@ type site struct {
 	stale     int // answers
 }
 
-// atSite runs a test in a cluster in which all nodes from firstServer on offer web, and the last one also offers db.
+// atSite runs a test in a cluster in which all nodes from firstServer on offer web, and the last
+// one also offers db.
 func atSite(t *testing.T, size, firstServer int, test func(*site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -77,7 +78,8 @@ func (s *site) ask(service string) string {
 	return fmt.Sprint(dns.RcodeToString[m.Rcode], " ", len(m.Answer))
 }
 
-// watch asks about web and db for some time, and returns the answers that differ from the one before.
+// watch asks about web and db for some time, and returns the answers that differ from the one
+// before.
 func (s *site) watch(d time.Duration) (seen []string) {
 	for end := time.Now().Add(d); time.Now().Before(end); wait(250 * time.Millisecond) {
 		seen = append(seen, s.ask("web")+", "+s.ask("db"))

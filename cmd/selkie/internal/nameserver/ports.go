@@ -7,9 +7,10 @@ import (
 
 // A portHistory remembers whether a service has had more than one port at an IP.
 //
-// HAProxy gives the address of a target to only one SRV record of an answer, which may even be a record that it is
-// about to drop. So endpoints that share an IP, at the same time or one after another, need different targets. Other
-// targets have no port in their name, because Prometheus identifies its time series by them.
+// HAProxy gives the address of a target to only one SRV record of an answer, which may even be a
+// record that it is about to drop. So endpoints that share an IP, at the same time or one after
+// another, need different targets. Other targets have no port in their name, because Prometheus
+// identifies its time series by them.
 type portHistory map[serviceHost]uint16
 
 type serviceHost struct {
@@ -20,7 +21,8 @@ type serviceHost struct {
 // severalPorts is not a valid port.
 const severalPorts = 0
 
-// add notes an offer. before is the history of the previous listing, whose other entries are dropped.
+// add notes an offer. before is the history of the previous listing, whose other entries are
+// dropped.
 func (h portHistory) add(service string, at netip.AddrPort, before portHistory) {
 	key := serviceHost{service, at.Addr()}
 	port, ok := h[key]

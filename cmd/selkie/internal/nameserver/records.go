@@ -25,8 +25,8 @@ func recordsOfHost(ip netip.Addr) usable {
 	return usable{v6: []netip.Addr{ip}}
 }
 
-// records returns the distinct records of some endpoints, in random order. Endpoints share a record if two members offer
-// the same one, or if they have the same IP.
+// records returns the distinct records of some endpoints, in random order. Endpoints share a record
+// if two members offer the same one, or if they have the same IP.
 func records[T comparable](endpoints []selkie.Endpoint, recordOf func(netip.AddrPort) (T, bool)) []T {
 	var all []T
 	seen := make(map[T]bool)

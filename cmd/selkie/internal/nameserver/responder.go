@@ -16,7 +16,8 @@ const (
 	// maxDatagram is the most bytes of an answer over UDP with EDNS. Every IPv6 path carries that.
 	maxDatagram = 1232
 
-	// These are the bytes of records whose name is compressed. That of an SRV record lacks its target, which is not.
+	// These are the bytes of records whose name is compressed. That of an SRV record lacks its
+	// target, which is not.
 	sizeOfA, sizeOfAAAA, sizeOfSRV = 16, 28, 19
 
 	// serverLabels is the name of this server within the domain. No service or address can have it.
@@ -27,7 +28,8 @@ const (
 type responder struct {
 	domain string // in lower case, with a final dot
 	known  *directory
-	// ip is the address of the server. If it is unspecified, the NS record leads to that of the member.
+	// ip is the address of the server. If it is unspecified, the NS record leads to that of the
+	// member.
 	ip netip.Addr
 	// onStale is called for each answer about a service that has stale endpoints, unless it is nil.
 	onStale func(why string)
@@ -85,7 +87,8 @@ func (r *responder) fill(m *dns.Msg, q dns.Question, room int) (code int) {
 	}
 	m.Truncate(room)
 	m.Truncated = len(m.Answer) < total // a client can ask for the addresses of SRV records (RFC 2181, section 9)
-	// musl ends its search list at an empty answer. The parents of targets and members exist even without such a service.
+	// musl ends its search list at an empty answer. The parents of targets and members exist even
+	// without such a service.
 	if n.form == formNone || !found.isListed && labels != "addr" && labels != memberLabel {
 		return dns.RcodeNameError
 	}
@@ -144,8 +147,9 @@ func addAddresses(m *dns.Msg, name string, ips []netip.Addr) {
 	}
 }
 
-// endpointsFor returns all endpoints if their SRV records fit into room. Otherwise it returns a random part that
-// leaves room for the addresses of their targets, so that a client that uses the part needs no further queries.
+// endpointsFor returns all endpoints if their SRV records fit into room. Otherwise it returns a
+// random part that leaves room for the addresses of their targets, so that a client that uses the
+// part needs no further queries.
 func (r *responder) endpointsFor(all []netip.AddrPort, targetOf func(netip.AddrPort) string, room int) []netip.AddrPort {
 	some := draw(all, room/(sizeOfSRV+len("1-1-1-1.addr.")+len(r.domain)))
 	records, addresses, withAddresses := 0, 0, 0
@@ -183,7 +187,8 @@ func addressRecord(name string, ip netip.Addr) dns.RR {
 	return &dns.AAAA{Hdr: header(name, dns.TypeAAAA), AAAA: ip.AsSlice()}
 }
 
-// soa has the time for which negative answers are cached. Its other numbers are for transfers, which are refused.
+// soa has the time for which negative answers are cached. Its other numbers are for transfers,
+// which are refused.
 func (r *responder) soa() dns.RR {
 	return &dns.SOA{
 		Hdr: header(r.domain, dns.TypeSOA), Ns: r.serverName(), Mbox: "hostmaster." + r.domain,

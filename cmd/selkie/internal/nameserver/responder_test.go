@@ -204,7 +204,8 @@ func TestAddressesOfTargetsThatDoNotFitAreLeftOut(t *testing.T) {
 	}
 }
 
-// HAProxy ignores the addresses that follow the OPT record, and fails requests while it looks up missing ones.
+// HAProxy ignores the addresses that follow the OPT record, and fails requests while it looks up
+// missing ones.
 func TestEachSRVRecordHasItsAddressBeforeTheOPTRecord(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3, 15, 30, 200} {

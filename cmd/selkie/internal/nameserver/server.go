@@ -1,4 +1,5 @@
-// Package nameserver answers DNS questions about the services of a cluster, over UDP and TCP. It never forwards.
+// Package nameserver answers DNS questions about the services of a cluster, over UDP and TCP. It
+// never forwards.
 package nameserver
 
 import (
@@ -21,8 +22,9 @@ const (
 	maxAnswering = 1024
 	// patience is how long a TCP client may take to ask, and to take an answer.
 	patience = 2 * time.Second
-	// startWait is how long after the start a query may wait for the node to join. Some clients, such as nginx, fail a
-	// request at the first SERVFAIL, and a restarted agent usually knows its cluster within milliseconds.
+	// startWait is how long after the start a query may wait for the node to join. Some clients,
+	// such as nginx, fail a request at the first SERVFAIL, and a restarted agent usually knows its
+	// cluster within milliseconds.
 	startWait = time.Second
 	// truncationLogInterval is long because most clients retry over TCP, and then nothing is wrong.
 	truncationLogInterval = time.Hour
@@ -49,11 +51,11 @@ type Server struct {
 type Stats struct {
 	// Answers counts the answers to well-formed questions by their code, such as NOERROR.
 	Answers map[string]uint64
-	// Malformed counts the packets that were no question. Dropped counts the questions that came while too
-	// many were being answered, or whose answer could not be sent.
+	// Malformed counts the packets that were no question. Dropped counts the questions that came
+	// while too many were being answered, or whose answer could not be sent.
 	Malformed, Dropped uint64
-	// Truncated counts the answers that lacked some endpoints because they did not fit. Stale counts those with the
-	// last known endpoints of members that are down.
+	// Truncated counts the answers that lacked some endpoints because they did not fit. Stale
+	// counts those with the last known endpoints of members that are down.
 	Truncated, Stale uint64
 }
 
@@ -204,7 +206,8 @@ func (s *Server) Close() (err error) {
 	return err
 }
 
-// An impatientListener has connections whose writes end, so that a client that does not read gives up its place.
+// An impatientListener has connections whose writes end, so that a client that does not read gives
+// up its place.
 type impatientListener struct{ net.Listener }
 
 func (l impatientListener) Accept() (net.Conn, error) {

@@ -111,8 +111,9 @@ func TestMalformedQuestionsAreCounted(t *testing.T) {
 	}
 }
 
-// BenchmarkAnswer measures a question over loopback among 1,000 members, as a multiple of one to a server of the same
-// library that has the same answer ready. The two take turns, and their medians count.
+// BenchmarkAnswer measures a question over loopback among 1,000 members, as a multiple of one to a
+// server of the same library that has the same answer ready. The two take turns, and their medians
+// count.
 func BenchmarkAnswer(b *testing.B) {
 	s := listen(b, newCrowd(b, 1000))
 	for name, q := range map[string]*dns.Msg{

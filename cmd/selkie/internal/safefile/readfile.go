@@ -42,8 +42,8 @@ func Read(path string, most int) ([]byte, fs.FileInfo, error) {
 	return text, info, nil
 }
 
-// A pollingReader waits for the writer of an empty pipe until a deadline. Package os does that itself,
-// except on macOS, where it returns EAGAIN.
+// A pollingReader waits for the writer of an empty pipe until a deadline. Package os does that
+// itself, except on macOS, where it returns EAGAIN.
 type pollingReader struct {
 	pipe     io.Reader
 	deadline time.Time

@@ -1,4 +1,5 @@
-// Package socket opens the admin endpoint of an agent, and finds those of the agents on this machine.
+// Package socket opens the admin endpoint of an agent, and finds those of the agents on this
+// machine.
 package socket
 
 import (
@@ -40,14 +41,15 @@ func (e Endpoint) String() string {
 	return "http://" + e.Addr
 }
 
-// Parse reads the value of --admin: unix:///path, /path, http://host:port, or the port or address of an agent
-// on this machine. For the last, named returns the endpoint by the name of its socket. A missing port is 80
-// after http://, and otherwise 7946.
+// Parse reads the value of --admin: unix:///path, /path, http://host:port, or the port or address
+// of an agent on this machine. For the last, named returns the endpoint by the name of its socket.
+// A missing port is 80 after http://, and otherwise 7946.
 func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error) {
 	if s, _ = input.Unquote(input.Trim(s)); filepath.IsAbs(safefile.Expand(s)) {
 		return Endpoint{Network: "unix", Addr: safefile.Expand(s)}, nil
 	}
-	// The path is taken literally. A URL could have neither a drive letter, nor characters such as % and #.
+	// The path is taken literally. A URL could have neither a drive letter, nor characters such as
+	// % and #.
 	if path, ok := strings.CutPrefix(s, "unix://"); ok && filepath.IsAbs(path) {
 		return Endpoint{Network: "unix", Addr: path}, nil
 	}
@@ -93,8 +95,8 @@ func localPort(s string) (uint16, bool) {
 // Name returns the file name of the socket of an agent that is bound to port.
 func Name(port uint16) string { return fmt.Sprintf("%d.sock", port) }
 
-// Own returns the endpoint for an agent that we start. name is the file name of its socket. The error
-// matches [ErrNoDirectory].
+// Own returns the endpoint for an agent that we start. name is the file name of its socket. The
+// error matches [ErrNoDirectory].
 func Own(name string) (Endpoint, error) {
 	dir, err := thisMachine().take(name)
 	if err != nil {
@@ -150,8 +152,8 @@ func (e Endpoint) listenUnix(ctx context.Context) (net.Listener, error) {
 	return l, nil
 }
 
-// Check returns an error if no socket can be at the path of the endpoint. It changes nothing, and does not
-// mind an agent that listens there.
+// Check returns an error if no socket can be at the path of the endpoint. It changes nothing, and
+// does not mind an agent that listens there.
 func (e Endpoint) Check() error {
 	if e.Network != "unix" {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
-// A Lasting listener is a Unix socket that can be opened again after its file was deleted, as cleaners of temporary
-// directories do.
+// A Lasting listener is a Unix socket that can be opened again after its file was deleted, as
+// cleaners of temporary directories do.
 type Lasting struct {
 	path string
 	open func(context.Context) (net.Listener, error)
@@ -23,7 +23,8 @@ type Lasting struct {
 	hasFailed bool // the latest attempt to open it again has failed
 }
 
-// ListenLasting calls open for a listener at the endpoint, now and whenever [Lasting.Renew] needs one.
+// ListenLasting calls open for a listener at the endpoint, now and whenever [Lasting.Renew] needs
+// one.
 func (e Endpoint) ListenLasting(ctx context.Context, open func(context.Context) (net.Listener, error)) (net.Listener, error) {
 	first, err := open(ctx)
 	if err != nil {
@@ -32,8 +33,9 @@ func (e Endpoint) ListenLasting(ctx context.Context, open func(context.Context) 
 	return &Lasting{path: e.Addr, open: open, current: first}, nil
 }
 
-// Renew opens the socket again if its file is gone, and reports whether it has. Of several failures in a row, it
-// returns only the first. A spare socket whose marker is gone too is opened only by the second call.
+// Renew opens the socket again if its file is gone, and reports whether it has. Of several failures
+// in a row, it returns only the first. A spare socket whose marker is gone too is opened only by
+// the second call.
 func (l *Lasting) Renew(ctx context.Context) (isRenewed bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
-// A machine has the directories in which one user looks for the sockets of agents. A socket is named
-// after the port of its agent, and its directory belongs to the user of the agent.
+// A machine has the directories in which one user looks for the sockets of agents. A socket is
+// named after the port of its agent, and its directory belongs to the user of the agent.
 type machine struct {
 	user int
 	run  string // /run
@@ -42,8 +42,9 @@ func (m machine) serviceDir() string { return filepath.Join(m.run, "selkie") }
 // ServiceDir returns the directory for the socket of a systemd service. Only root can make it.
 func ServiceDir() string { return thisMachine().serviceDir() }
 
-// shared returns the directories in which each user makes a directory for its own sockets. The service
-// directory is one of them if a container has a volume there, which belongs to root and is open to all.
+// shared returns the directories in which each user makes a directory for its own sockets. The
+// service directory is one of them if a container has a volume there, which belongs to root and is
+// open to all.
 func (m machine) shared() []string {
 	info, err := os.Lstat(m.serviceDir())
 	if err == nil && info.IsDir() && safefile.Owner(info) == 0 && info.Mode().Perm()&0o002 != 0 {
@@ -52,7 +53,8 @@ func (m machine) shared() []string {
 	return m.temp
 }
 
-// dirs returns the directories for our own agents, in the order in which a starting agent tries them.
+// dirs returns the directories for our own agents, in the order in which a starting agent tries
+// them.
 func (m machine) dirs() []string {
 	if m.user < 0 { // Windows has no user IDs, and gives each user a temporary directory
 		return []string{filepath.Join(m.temp[0], "selkie")}
@@ -81,11 +83,11 @@ func (m machine) dirs() []string {
 // ErrNoDirectory means that none of the default directories can hold the socket of an agent.
 var ErrNoDirectory = errors.New("no directory for a socket")
 
-// take returns the directory for the socket of a new agent: the first that is usable, and that other users
-// cannot replace. name is the file name of the socket.
+// take returns the directory for the socket of a new agent: the first that is usable, and that
+// other users cannot replace. name is the file name of the socket.
 //
-// If there is none, process 1 accepts a usable directory whose parent is open to all. An emptyDir volume of
-// Kubernetes is such a parent, but only the containers that mount it can reach it.
+// If there is none, process 1 accepts a usable directory whose parent is open to all. An emptyDir
+// volume of Kubernetes is such a parent, but only the containers that mount it can reach it.
 func (m machine) take(name string) (string, error) {
 	var refused, replaceable []string
 	for _, dir := range m.dirs() {
@@ -127,8 +129,8 @@ func isReplaceableIn(dir string) bool {
 	return err == nil && os.PathSeparator == '/' && info.Mode()&(fs.ModeSticky|0o002) == 0o002
 }
 
-// prepare makes a directory if it is missing. It returns an error unless the directory is ours, and we can
-// create a socket with a name in it.
+// prepare makes a directory if it is missing. It returns an error unless the directory is ours, and
+// we can create a socket with a name in it.
 func (m machine) prepare(dir, name string) error {
 	if len(filepath.Join(dir, name)) > maxPath {
 		return errors.New("too long for a socket")
@@ -179,8 +181,8 @@ type SearchResult struct {
 // Search finds the running agents whose sockets have a name, which may be a pattern.
 func Search(name string) SearchResult { return thisMachine().look(name) }
 
-// look finds the agents by the name of their sockets, which may be a pattern. It returns those of the
-// first directory that has any. If there is none, root also finds the agents of other users.
+// look finds the agents by the name of their sockets, which may be a pattern. It returns those of
+// the first directory that has any. If there is none, root also finds the agents of other users.
 func (m machine) look(name string) SearchResult {
 	var s SearchResult
 	for _, dir := range m.dirs() {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Serve serves requests with a limited number of connections. stop lets running answers finish, for at most
-// a second.
+// Serve serves requests with a limited number of connections. stop lets running answers finish, for
+// at most a second.
 func Serve(l net.Listener, h http.Handler, log *slog.Logger) (stop func()) {
 	limited := &limitListener{Listener: l, limit: maxAdminConnections(MaxFiles())}
 	server := &http.Server{

@@ -11,8 +11,9 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
-// An agent that serves HTTP can do without its default socket, so it must not keep another agent from starting that
-// has the same port on another IP address. A file beside the socket marks it as spare, and the other agent takes over.
+// An agent that serves HTTP can do without its default socket, so it must not keep another agent
+// from starting that has the same port on another IP address. A file beside the socket marks it as
+// spare, and the other agent takes over.
 
 func (e Endpoint) spareMarker() string { return e.Addr + ".spare" }
 

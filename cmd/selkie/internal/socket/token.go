@@ -14,8 +14,8 @@ const (
 	TokenFileVariable = "SELKIE_ADMIN_TOKEN_FILE"
 )
 
-// ReadToken returns the token in a file. Without a path it returns that of [TokenVariable], which may be
-// empty. readable is that of [safefile.ReadSecret].
+// ReadToken returns the token in a file. Without a path it returns that of [TokenVariable], which
+// may be empty. readable is that of [safefile.ReadSecret].
 func ReadToken(path string, readable bool) (input.Token, error) {
 	if path == "" {
 		token, err := input.ParseToken(os.Getenv(TokenVariable))

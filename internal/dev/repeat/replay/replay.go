@@ -1,7 +1,8 @@
-// Package replay connects a test that draws a plan from a seed with the command internal/tools/repeat.
+// Package replay connects a test that draws a plan from a seed with the command
+// internal/tools/repeat.
 //
-// The test asks [Take] before each step of its plan, which lets the command shrink a failure. It runs each seed with
-// [Test.Run], so that a failure under "go test" prints how to replay it.
+// The test asks [Take] before each step of its plan, which lets the command shrink a failure. It
+// runs each seed with [Test.Run], so that a failure under "go test" prints how to replay it.
 package replay
 
 import (
@@ -19,7 +20,8 @@ import (
 const (
 	// SeedVariable has the seed of the runtime's choices. It is not set under "go test".
 	SeedVariable = "SELKIE_SEED"
-	// StepsVariable has the numbers of the steps to take, separated by commas, or "none". If it is empty, all are taken.
+	// StepsVariable has the numbers of the steps to take, separated by commas, or "none". If it is
+	// empty, all are taken.
 	StepsVariable = "SELKIE_STEPS"
 )
 
@@ -34,8 +36,8 @@ func (s Step) String() string { return fmt.Sprintf("step %d of the plan: %s", s.
 
 var announcement = regexp.MustCompile(`(?m)\bstep (\d{1,9}) of the plan: (.*)$`)
 
-// Take reports whether the test should take a step, and announces the step in the log if so. What a step draws must not
-// depend on whether the other steps are taken.
+// Take reports whether the test should take a step, and announces the step in the log if so. What a
+// step draws must not depend on whether the other steps are taken.
 func Take(t testing.TB, number int, name string) bool {
 	t.Helper()
 	selected := os.Getenv(StepsVariable)
@@ -75,8 +77,9 @@ type Test struct {
 	Bugs    string   // the list of package mutate that the flag -plant refers to
 }
 
-// Run calls a function that tests a seed. If that fails or panics under "go test", Run logs the command that replays the
-// plan. The failure may depend on an order of goroutines that nobody has recorded, so the command tries several.
+// Run calls a function that tests a seed. If that fails or panics under "go test", Run logs the
+// command that replays the plan. The failure may depend on an order of goroutines that nobody has
+// recorded, so the command tries several.
 func (test Test) Run(t testing.TB, seed uint64, run func()) {
 	hasReturned := false
 	defer func() {

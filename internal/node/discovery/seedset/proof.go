@@ -9,11 +9,13 @@ import (
 	"github.com/selkie-go/selkie/transport/stream"
 )
 
-// MissingProof returns the reasons why the seeds do not rule out a cluster that the node at self has not met. It is empty if
-// every lookup has succeeded, self is listed, and every other address has refused a connection or leads to a member, as reported
-// by isFound. Unlike with [Set.Status], a timeout never counts as proof.
+// MissingProof returns the reasons why the seeds do not rule out a cluster that the node at self
+// has not met. It is empty if every lookup has succeeded, self is listed, and every other address
+// has refused a connection or leads to a member, as reported by isFound. Unlike with [Set.Status],
+// a timeout never counts as proof.
 //
-// The seeds are meant to list every member, so an answer that lacks self is outdated and may lack other members too.
+// The seeds are meant to list every member, so an answer that lacks self is outdated and may lack
+// other members too.
 func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status {
 	t := &Status{}
 	if len(all) == 0 {
@@ -44,7 +46,8 @@ func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status
 	return t
 }
 
-// checkLookup reports whether the lookup of a source or host has given a complete answer, and otherwise records why not.
+// checkLookup reports whether the lookup of a source or host has given a complete answer, and
+// otherwise records why not.
 func (t *Status) checkLookup(name string, lookup Attempt, omitted int) bool {
 	switch {
 	case !lookup.Answered || lookup.Err != nil:
@@ -57,8 +60,8 @@ func (t *Status) checkLookup(name string, lookup Attempt, omitted int) bool {
 	return false
 }
 
-// hasRefused reports whether the machine at the address said that no process listens there. A firewall that
-// rejects the connection may hide a running member.
+// hasRefused reports whether the machine at the address said that no process listens there. A
+// firewall that rejects the connection may hide a running member.
 func (c *Contact) hasRefused() bool {
 	return errors.Is(c.Err, syscall.ECONNREFUSED) && !errors.Is(c.Err, stream.ErrRejected)
 }

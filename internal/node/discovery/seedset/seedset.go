@@ -1,6 +1,7 @@
-// Package seedset tracks the state of a node's seeds: each source returns host names, each host resolves to addresses, and a
-// member may answer at each address. The package limits their number, and explains why no seed has answered. The caller performs
-// the lookups and requests, and must use the package from one goroutine.
+// Package seedset tracks the state of a node's seeds: each source returns host names, each host
+// resolves to addresses, and a member may answer at each address. The package limits their number,
+// and explains why no seed has answered. The caller performs the lookups and requests, and must use
+// the package from one goroutine.
 package seedset
 
 import (
@@ -42,14 +43,15 @@ type Host struct {
 	Attempt
 	Name     string
 	Contacts []*Contact
-	// ListsSelf says that the host resolves to this node's address, for which Contacts has no entry.
+	// ListsSelf says that the host resolves to this node's address, for which Contacts has no
+	// entry.
 	ListsSelf bool
 	omitted   int  // omitted counts the addresses that found no room and are not known to be members.
 	looking   bool // A lookup is in progress.
 }
 
-// A Contact is an address of a host. Its Attempt is the latest stream to that address. An attempt without an error means that a
-// node accepted the stream, but does not let us join.
+// A Contact is an address of a host. Its Attempt is the latest stream to that address. An attempt
+// without an error means that a node accepted the stream, but does not let us join.
 type Contact struct {
 	Attempt
 	ID      swim.ID
@@ -59,11 +61,13 @@ type Contact struct {
 	IsAsked bool
 	// IsBeyondLoopback says that our own address is a loopback address, and this one is not.
 	IsBeyondLoopback bool
-	// Source is the local address from which we send to the contact, if it differs from our advertised address.
+	// Source is the local address from which we send to the contact, if it differs from our
+	// advertised address.
 	Source netip.Addr
 }
 
-// IsService reports whether the address leads to a member that advertises another address, as a load balancer does.
+// IsService reports whether the address leads to a member that advertises another address, as a
+// load balancer does.
 func (c *Contact) IsService() bool { return c.Member != (swim.ID{}) && c.Member.Addr() != c.ID.Addr() }
 
 func (c *Contact) isRunning() bool {
@@ -81,8 +85,8 @@ func (c *Contact) refusal() string {
 	return why.Text
 }
 
-// isOutOfReach reports whether the contact is on another machine, which cannot answer our loopback address. A contact on this
-// machine would have answered or refused.
+// isOutOfReach reports whether the contact is on another machine, which cannot answer our loopback
+// address. A contact on this machine would have answered or refused.
 func (c *Contact) isOutOfReach() bool {
 	return c.IsBeyondLoopback && !c.isRunning() && !errors.Is(c.Err, syscall.ECONNREFUSED)
 }
@@ -107,8 +111,8 @@ func (a *Attempt) open(now swim.Instant) bool {
 	return !known && now.Sub(a.Since) < Timeout
 }
 
-// TakeNames records the host names that a source returned, and returns the hosts to look up. If there are too many, those for
-// which isMember is true are left out first.
+// TakeNames records the host names that a source returned, and returns the hosts to look up. If
+// there are too many, those for which isMember is true are left out first.
 func (s *Source) TakeNames(names []string, err error, now swim.Instant, isMember func(name string) bool) []*Host {
 	s.Answer(err)
 	if err == nil {
@@ -142,8 +146,8 @@ func (s *Source) TakeNames(names []string, err error, now swim.Instant, isMember
 	return look
 }
 
-// TakeAddresses records the addresses that a host resolved to, up to the set's capacity. Addresses for which isMember is true are
-// left out first.
+// TakeAddresses records the addresses that a host resolved to, up to the set's capacity. Addresses
+// for which isMember is true are left out first.
 func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant, isMember func(swim.ID) bool) {
 	h.looking = false
 	h.Answer(err)
@@ -198,7 +202,8 @@ func Sample[T comparable](all []T, most int) []T {
 	return all[:most]
 }
 
-// choose returns a sample of limited size that prefers non-members, and the number of non-members that it leaves out.
+// choose returns a sample of limited size that prefers non-members, and the number of non-members
+// that it leaves out.
 func choose[T comparable](all []T, most int, isMember func(T) bool) (chosen []T, omitted int) {
 	if len(all) <= most {
 		return all, 0
@@ -235,8 +240,8 @@ func (all Set) Check() error {
 	return nil
 }
 
-// Seeds returns the members that the core contacts until they are active. Addresses that forward to another address, such as load
-// balancers, are left out, because the core compares addresses.
+// Seeds returns the members that the core contacts until they are active. Addresses that forward to
+// another address, such as load balancers, are left out, because the core compares addresses.
 func (all Set) Seeds() (ids []swim.ID) {
 	for _, s := range all {
 		for _, c := range s.Others() {
@@ -248,7 +253,8 @@ func (all Set) Seeds() (ids []swim.ID) {
 	return ids
 }
 
-// IsSearching reports whether a seed that has not yet led to a member may still do so before its timeout.
+// IsSearching reports whether a seed that has not yet led to a member may still do so before its
+// timeout.
 func (all Set) IsSearching(now swim.Instant, isFound func(*Contact) bool) bool {
 	mayLetUsIn := func(c *Contact) bool {
 		return !isFound(c) && (c.open(now) || (c.isRunning() && now.Sub(c.Since) < Timeout))

@@ -116,7 +116,8 @@ func (all Set) Status(now swim.Instant) *Status {
 // ErrEmpty describes a source that has answered without any seed.
 var ErrEmpty = errors.New("it lists no members")
 
-// Fruitless returns why the latest answers of some sources have given no address, not even that of this node.
+// Fruitless returns why the latest answers of some sources have given no address, not even that of
+// this node.
 func (all Set) Fruitless(now swim.Instant) *Status {
 	t := &Status{}
 	hasFailed := func(a Attempt) bool { return a.Err != nil || (!a.Answered && !a.open(now)) }

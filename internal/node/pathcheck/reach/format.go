@@ -5,7 +5,8 @@ import (
 	"net/netip"
 )
 
-// A Question asks another member, the witness, to test whether it can reach the sender's advertised address.
+// A Question asks another member, the witness, to test whether it can reach the sender's advertised
+// address.
 //
 //	number u64 | token u64 | flags u8
 type Question struct {
@@ -60,7 +61,8 @@ func (a Answer) Append(b []byte) []byte {
 	return append(append(binary.BigEndian.AppendUint64(append(b, byte(a.Dial)), a.Generation), byte(len(seen))), seen...)
 }
 
-// ReadAnswer reads an answer. It ignores further bytes, and takes an outcome of a later version for a failure.
+// ReadAnswer reads an answer. It ignores further bytes, and takes an outcome of a later version for
+// a failure.
 func ReadAnswer(b []byte) (a Answer, ok bool) {
 	if len(b) < answerSize || len(b) < answerSize+int(b[answerSize-1]) {
 		return a, false

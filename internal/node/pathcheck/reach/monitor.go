@@ -9,25 +9,27 @@ import (
 )
 
 const (
-	// Pause is the least time between two checks. While a fault lasts it grows to longestPause, unless that
-	// makes the member unready. While no witness answers it grows to longestSearch.
+	// Pause is the least time between two checks. While a fault lasts it grows to longestPause,
+	// unless that makes the member unready. While no witness answers it grows to longestSearch.
 	Pause         = 5 * time.Second
 	longestPause  = 30 * time.Second
 	longestSearch = 10 * time.Minute
 
-	// Witnesses is how many members are asked once a path has failed. Until then, a single member is asked.
+	// Witnesses is how many members are asked once a path has failed. Until then, a single member
+	// is asked.
 	Witnesses = 3
 	// A path counts as broken once it has failed in this many rounds in a row.
 	strikes = 3
 
-	// shortMemory is how long a packet proves that its sender is alive, as long as we have not been declared down.
+	// shortMemory is how long a packet proves that its sender is alive, as long as we have not been
+	// declared down.
 	shortMemory = 15 * time.Second
 
 	never = swim.Instant(math.MaxInt64)
 )
 
-// A Monitor decides when the paths are tried and with whom, and keeps what was found. A check is one round of
-// trials, or more until each path has worked or counts as broken.
+// A Monitor decides when the paths are tried and with whom, and keeps what was found. A check is
+// one round of trials, or more until each path has worked or counts as broken.
 type Monitor struct {
 	memory time.Duration // While we are declared down, a packet proves for this long that its sender is alive.
 	isDown bool          // Members have declared us down, and no witness has answered since.
@@ -57,8 +59,8 @@ type finding struct {
 
 func (f *finding) isBroken() bool { return f.strikes >= strikes }
 
-// NewMonitor returns a monitor that waits for the first call of [Monitor.Suspect]. Members that have declared us down send a
-// packet at intervals no longer than memory.
+// NewMonitor returns a monitor that waits for the first call of [Monitor.Suspect]. Members that
+// have declared us down send a packet at intervals no longer than memory.
 func NewMonitor(memory time.Duration) *Monitor {
 	return &Monitor{memory: memory, due: never, pause: Pause}
 }
@@ -71,7 +73,8 @@ func (m *Monitor) Due() swim.Instant {
 	return m.due
 }
 
-// Suspect asks for a check at a time, but at least a [Pause] after the last check. If with is not zero, it is the first witness.
+// Suspect asks for a check at a time, but at least a [Pause] after the last check. If with is not
+// zero, it is the first witness.
 func (m *Monitor) Suspect(at swim.Instant, with swim.ID) {
 	if with != (swim.ID{}) {
 		m.hint = with
@@ -84,8 +87,9 @@ func (m *Monitor) Suspect(at swim.Instant, with swim.ID) {
 	}
 }
 
-// pausedUntil returns when a symptom may cause the next round. After a round that found nothing, the pause counts from its
-// beginning, because a fault may have begun since then. On a full link, that round takes several seconds.
+// pausedUntil returns when a symptom may cause the next round. After a round that found nothing,
+// the pause counts from its beginning, because a fault may have begun since then. On a full link,
+// that round takes several seconds.
 func (m *Monitor) pausedUntil() swim.Instant {
 	if m.isOpen {
 		return m.ended.Add(Pause)
@@ -105,15 +109,16 @@ func (m *Monitor) Heard(now swim.Instant, from swim.ID) {
 	}
 }
 
-// DeclaredDown notes that other members have agreed that we are down. This shows that they reach each other, but not us.
+// DeclaredDown notes that other members have agreed that we are down. This shows that they reach
+// each other, but not us.
 func (m *Monitor) DeclaredDown(now swim.Instant) {
 	if m.isDown = true; m.isOpen {
 		m.due = min(m.due, now)
 	}
 }
 
-// Begin begins a round, and returns its witnesses. The candidates come in the order of preference, and may repeat.
-// [Monitor.Finish] must follow, even if there is none.
+// Begin begins a round, and returns its witnesses. The candidates come in the order of preference,
+// and may repeat. [Monitor.Finish] must follow, even if there is none.
 func (m *Monitor) Begin(now swim.Instant, candidates []Witness) []Witness {
 	var all []Witness
 	add := func(w Witness) {
@@ -192,7 +197,8 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 	m.due = now.Add(wait)
 }
 
-// Abandon ends a round in place of [Monitor.Finish], without a result. The next one is due after a [Pause].
+// Abandon ends a round in place of [Monitor.Finish], without a result. The next one is due after a
+// [Pause].
 func (m *Monitor) Abandon(now swim.Instant) {
 	m.isRunning = false
 	m.due = now.Add(Pause)
@@ -207,13 +213,16 @@ func (m *Monitor) Skip() {
 	m.rounds = strikes
 }
 
-// Delay moves the round that is due to a later time. A call of [Monitor.Suspect] can bring it forward again.
+// Delay moves the round that is due to a later time. A call of [Monitor.Suspect] can bring it
+// forward again.
 func (m *Monitor) Delay(until swim.Instant) { m.due = until }
 
-// Postpone delays the next round, so that a member that is about to become available can serve as a witness.
+// Postpone delays the next round, so that a member that is about to become available can serve as a
+// witness.
 func (m *Monitor) Postpone() { m.due = max(m.due, m.ended.Add(Pause/2)) }
 
-// take records one path's results with live witnesses, and reports whether the path failed but does not yet count as broken.
+// take records one path's results with live witnesses, and reports whether the path failed but does
+// not yet count as broken.
 func (f *finding) take(path Path, living []Trial) bool {
 	failed := slices.DeleteFunc(slices.Clone(living), func(t Trial) bool { return !t.Outcomes[path].Fails() })
 	switch {
@@ -252,7 +261,8 @@ func (m *Monitor) isBroken() bool {
 	return slices.ContainsFunc(m.paths[:], func(f finding) bool { return f.isBroken() })
 }
 
-// HasDecided reports whether a check has ended since the start, or has had the time to find a fault.
+// HasDecided reports whether a check has ended since the start, or has had the time to find a
+// fault.
 func (m *Monitor) HasDecided() bool { return m.rounds == strikes }
 
 // IsUnreachable reports whether living members have shown that they cannot reach us by any path.
@@ -261,6 +271,6 @@ func (m *Monitor) IsUnreachable() bool { return m.isDeaf() || m.isMute() }
 // isDeaf reports whether nothing but answers arrives at our advertised address.
 func (m *Monitor) isDeaf() bool { return m.paths[DatagramsIn].isBroken() && m.paths[DialIn].isBroken() }
 
-// isMute reports whether we receive packets from members that receive none from us. This counts only once they have declared us
-// down, because until then the fault could be on their side.
+// isMute reports whether we receive packets from members that receive none from us. This counts
+// only once they have declared us down, because until then the fault could be on their side.
 func (m *Monitor) isMute() bool { return m.isDown && m.paths[Echo].isBroken() }

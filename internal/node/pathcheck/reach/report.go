@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// A Report describes each broken path and a possible remedy. A field is empty if there is no such problem.
+// A Report describes each broken path and a possible remedy. A field is empty if there is no such
+// problem.
 type Report struct {
 	Unreachable, Datagrams, Streams string
 }
@@ -18,7 +19,8 @@ type Self struct {
 	OnlyTCP           bool // Datagrams travel over TCP connections.
 }
 
-// protocols returns "TCP" for a TCP-only transport, and otherwise "UDP" and "TCP" joined by the given conjunction.
+// protocols returns "TCP" for a TCP-only transport, and otherwise "UDP" and "TCP" joined by the
+// given conjunction.
 func (s Self) protocols(and string) string {
 	if s.OnlyTCP {
 		return "TCP"
@@ -138,7 +140,8 @@ func (s Self) undialled(trials []Trial) string {
 	return text + "are accepted, but do not get to this member: take the port out of the proxy or service mesh, or forward it to " + s.Bound.String()
 }
 
-// dialFailure ends a sentence about TCP connections that have failed. ifBlocked is the remedy if they did not open.
+// dialFailure ends a sentence about TCP connections that have failed. ifBlocked is the remedy if
+// they did not open.
 func dialFailure(outcome Outcome, ifBlocked string) string {
 	switch outcome {
 	case Unanswered:

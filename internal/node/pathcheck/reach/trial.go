@@ -1,8 +1,10 @@
-// Package reach finds out whether a member and its peers can reach each other, by datagram and by stream, in both directions. The
-// member contacts a few peers, called witnesses, and asks each to contact it in return. A path is broken if it fails with every
-// witness that is known to be alive, several times in a row.
+// Package reach finds out whether a member and its peers can reach each other, by datagram and by
+// stream, in both directions. The member contacts a few peers, called witnesses, and asks each to
+// contact it in return. A path is broken if it fails with every witness that is known to be alive,
+// several times in a row.
 //
-// This package only schedules the tests and interprets their results. The caller does the network I/O.
+// This package only schedules the tests and interprets their results. The caller does the network
+// I/O.
 package reach
 
 import (
@@ -14,9 +16,11 @@ import (
 // A Witness is a peer against which connectivity is tested.
 type Witness struct {
 	ID swim.ID
-	// Seed is another address at which the witness has answered, if any. It is used if the advertised address fails.
+	// Seed is another address at which the witness has answered, if any. It is used if the
+	// advertised address fails.
 	Seed netip.AddrPort
-	// HasFailed says that a path to the witness failed last time. The witness is told, because the fault may be its own.
+	// HasFailed says that a path to the witness failed last time. The witness is told, because the
+	// fault may be its own.
 	HasFailed bool
 }
 
@@ -71,12 +75,14 @@ type Trial struct {
 // isAlive reports whether the witness is known to run, so that its death cannot explain a failure.
 func (t *Trial) isAlive() bool { return t.HasAnswered || t.isHeard }
 
-// IsAstray reports whether the witness has answered at the seed, and not at the address that it advertises.
+// IsAstray reports whether the witness has answered at the seed, and not at the address that it
+// advertises.
 func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
 }
 
-// isComplete reports whether the witness has answered, and has tested the return paths if its release supports that.
+// isComplete reports whether the witness has answered, and has tested the return paths if its
+// release supports that.
 func (t *Trial) isComplete() bool {
 	return t.HasAnswered && (t.IsOld || t.Outcomes[DatagramsIn] != Untried)
 }

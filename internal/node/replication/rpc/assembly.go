@@ -7,7 +7,8 @@ type assembly struct {
 	size  int            // size counts the bytes of data and ahead together.
 }
 
-// add copies the piece at offset, unless it is a duplicate or too many out-of-order pieces are buffered.
+// add copies the piece at offset, unless it is a duplicate or too many out-of-order pieces are
+// buffered.
 func (a *assembly) add(offset int, b []byte) {
 	if offset > len(a.data) {
 		if _, isKnown := a.ahead[offset]; !isKnown && len(a.ahead) < maxWindow {

@@ -14,7 +14,8 @@ import (
 //
 //	kind u8 | number u64 | offset u32 | total u32 | bytes
 //
-// The caller repeats a piece until it gets a reply. A call takes more than one piece each way only where streams do not work.
+// The caller repeats a piece until it gets a reply. A call takes more than one piece each way only
+// where streams do not work.
 type piece struct {
 	kind          pieceKind
 	number        uint64
@@ -33,7 +34,8 @@ const (
 
 const (
 	pieceHead = 1 + 8 + 4 + 4
-	// A reply is at most amplification times as large as the piece that it answers, whose source address may be forged.
+	// A reply is at most amplification times as large as the piece that it answers, whose source
+	// address may be forged.
 	amplification = 4
 	// These constants limit the incoming calls that we keep.
 	maxServed      = 1024
@@ -56,7 +58,8 @@ func readPiece(b []byte) (p piece, ok bool) {
 	return p, offset <= total && total <= MaxSize && (p.kind == pieceFetch || len(p.data) <= p.total-p.offset)
 }
 
-// cut returns the piece of whole that begins at an offset, and has at most room bytes with its head.
+// cut returns the piece of whole that begins at an offset, and has at most room bytes with its
+// head.
 func cut(kind pieceKind, number uint64, whole []byte, offset, room int) piece {
 	offset = min(offset, len(whole))
 	return piece{kind, number, offset, len(whole), whole[offset:min(len(whole), offset+room-pieceHead)]}
@@ -83,8 +86,8 @@ type served struct {
 	until      time.Time
 }
 
-// HandleDatagram handles a datagram of another endpoint, and returns the one to send back, or nil. It does
-// not wait, and does not keep the body. The context ends with the node.
+// HandleDatagram handles a datagram of another endpoint, and returns the one to send back, or nil.
+// It does not wait, and does not keep the body. The context ends with the node.
 func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte) ([]byte, error) {
 	p, ok := readPiece(body)
 	if !ok {
@@ -145,7 +148,8 @@ func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piec
 	_ = c.cfg.Datagram(from, first.bytes()) // An error has the effect of a lost datagram.
 }
 
-// find returns the incoming call to which a piece belongs, and adds the call if it is new. The mutex is held.
+// find returns the incoming call to which a piece belongs, and adds the call if it is new. The
+// mutex is held.
 func (t *pieces) find(id callID, p piece) (*served, error) {
 	isFull := func() bool {
 		return (p.kind == pieceCall && t.bytes+len(p.data) > maxServedBytes) || (t.served[id] == nil && len(t.served) >= maxServed)

@@ -71,7 +71,8 @@ func (c *Endpoint) relay(ctx context.Context, via, to swim.ID, body []byte, answ
 	return answer, via, err
 }
 
-// Answer returns the result of another member's call. If the call is to be relayed, Answer waits for its target.
+// Answer returns the result of another member's call. If the call is to be relayed, Answer waits
+// for its target.
 func (c *Endpoint) Answer(ctx context.Context, from swim.ID, body []byte) []byte {
 	if len(body) > 0 && body[0] == callDirect {
 		return resultOf(c.cfg.Handle(from, body[1:]))

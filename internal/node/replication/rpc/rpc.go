@@ -1,6 +1,6 @@
-// Package rpc takes a question of any size to another member, and brings back the answer, by whichever
-// way works: datagrams, a stream, or a third member. So data reaches every member that the failure
-// detector reaches. A question may be handled more than once.
+// Package rpc takes a question of any size to another member, and brings back the answer, by
+// whichever way works: datagrams, a stream, or a third member. So data reaches every member that
+// the failure detector reaches. A question may be handled more than once.
 package rpc
 
 import (
@@ -17,7 +17,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// MaxSize is the maximum size in bytes of a question or an answer, including the endpoint's headers.
+// MaxSize is the maximum size in bytes of a question or an answer, including the endpoint's
+// headers.
 const MaxSize = 2 << 20
 
 // MinRoom is the smallest valid value of [Config].Room.
@@ -73,13 +74,15 @@ type Endpoint struct {
 	detours map[callClass]detour
 }
 
-// A callClass groups the calls that share a detour, by their target and by whether they fit into a datagram.
+// A callClass groups the calls that share a detour, by their target and by whether they fit into a
+// datagram.
 type callClass struct {
 	to      swim.ID
 	isLarge bool
 }
 
-// A detour remembers the route (datagrams, a stream or a third member) that worked when the usual route failed.
+// A detour remembers the route (datagrams, a stream or a third member) that worked when the usual
+// route failed.
 type detour struct {
 	way   way
 	via   swim.ID
@@ -104,22 +107,24 @@ func New(cfg Config) *Endpoint {
 
 type bulkKey struct{}
 
-// AsBulk returns a context whose calls give way to others when the link is full. It is for data that goes to all members,
-// and would otherwise hold up a handover or a repair for as long as all copies take. The first copy goes ahead of the
-// rest, because the data is not safe until one member has it.
+// AsBulk returns a context whose calls give way to others when the link is full. It is for data
+// that goes to all members, and would otherwise hold up a handover or a repair for as long as all
+// copies take. The first copy goes ahead of the rest, because the data is not safe until one member
+// has it.
 func AsBulk(ctx context.Context, isFirstCopy bool) context.Context {
 	return context.WithValue(ctx, bulkKey{}, isFirstCopy)
 }
 
 type stalledKey struct{}
 
-// WhenStalled returns a context that makes a call run f each time a route fails, before it tries the next route.
+// WhenStalled returns a context that makes a call run f each time a route fails, before it tries
+// the next route.
 func WhenStalled(ctx context.Context, f func()) context.Context {
 	return context.WithValue(ctx, stalledKey{}, f)
 }
 
-// Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
-// once, and gives up on one when it makes no progress.
+// Call returns the answer of a member, which is expected to have about answerSize bytes. It tries
+// each way once, and gives up on one when it makes no progress.
 func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
 	return c.call(ctx, to, append([]byte{callDirect}, question...), answerSize, true)
 }
@@ -158,7 +163,8 @@ type outcome struct {
 
 func (o outcome) isAnswer() bool { return o.err == nil || errors.Is(o.err, ErrOlder) }
 
-// tryWays tries the given routes in order. A relayed attempt goes through via, or through a random member if via is zero.
+// tryWays tries the given routes in order. A relayed attempt goes through via, or through a random
+// member if via is zero.
 func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.ID) outcome {
 	var failed error
 	for _, w := range ways {
@@ -190,8 +196,9 @@ func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.
 	return outcome{err: failed, isExhausted: true}
 }
 
-// hedge calls through the third member that worked last time. If that has not answered within a round trip, it also
-// tries the direct ways. They may have recovered long ago, and it takes seconds to find that the third member has failed.
+// hedge calls through the third member that worked last time. If that has not answered within a
+// round trip, it also tries the direct ways. They may have recovered long ago, and it takes seconds
+// to find that the third member has failed.
 func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.ID) outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -19,7 +19,8 @@ import (
 
 const room, roundTrip = 1200, time.Second / 2
 
-// A network has three couriers, which answer with the question reversed. Number 0 calls 1, and 2 relays.
+// A network has three couriers, which answer with the question reversed. Number 0 calls 1, and 2
+// relays.
 type network struct {
 	noDatagrams, noStreams bool
 	isCut                  bool // between 0 and 1

@@ -8,7 +8,8 @@ import (
 	"github.com/selkie-go/selkie/internal/node/pace"
 )
 
-// A transfer is an outgoing call in datagrams. It sends pieces in bursts, each sized by the speed of the previous burst.
+// A transfer is an outgoing call in datagrams. It sends pieces in bursts, each sized by the speed
+// of the previous burst.
 type transfer struct {
 	attempt
 	number  uint64
@@ -24,7 +25,8 @@ type transfer struct {
 
 const (
 	minWindow, maxWindow = 2, 32 // These bound the number of pieces in a burst.
-	// A piece is sent firstTries times before another way is tried, or laterTries times once the member has replied.
+	// A piece is sent firstTries times before another way is tried, or laterTries times once the
+	// member has replied.
 	firstTries, laterTries = 4, 8
 	// The time between two copies doubles, up to longestPause times the first one.
 	longestPause = 4
@@ -92,7 +94,8 @@ func (t *transfer) take(reply *piece) {
 	}
 }
 
-// send sends pieces once the budget has room. It skips a repeat, and returns no flight, if a reply has come meanwhile.
+// send sends pieces once the budget has room. It skips a repeat, and returns no flight, if a reply
+// has come meanwhile.
 func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies <-chan *piece) (*pace.Flight, error) {
 	bytes := 0
 	for _, p := range pieces {
@@ -112,14 +115,14 @@ func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies 
 	return flight, nil
 }
 
-// pauseAfter returns how long to wait for a reply to the nth copy of a piece, as a multiple of the first pause. A single
-// loss is common, so the second copy does not wait longer.
+// pauseAfter returns how long to wait for a reply to the nth copy of a piece, as a multiple of the
+// first pause. A single loss is common, so the second copy does not wait longer.
 func pauseAfter(copies int) time.Duration {
 	return min(time.Duration(1)<<min(max(copies-2, 0), laterTries), longestPause)
 }
 
-// sendBurst sends pieces, and returns when all are answered, or some are and the replies have stopped. Until
-// then it repeats the first one.
+// sendBurst sends pieces, and returns when all are answered, or some are and the replies have
+// stopped. Until then it repeats the first one.
 func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, replies <-chan *piece) error {
 	begin := t.position()
 	burst, end := t.burst(window)
@@ -128,7 +131,8 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 	began, pause := time.Now(), c.cfg.RoundTrips.RetryAfter(t.to)
 	again := time.NewTimer(pause)
 	defer again.Stop()
-	// copies counts the copies of the first piece, and silent the copies since the member last said that it is busy.
+	// copies counts the copies of the first piece, and silent the copies since the member last said
+	// that it is busy.
 	copies, silent := 1, 1
 	for err == nil && t.position() < end {
 		select {

@@ -13,8 +13,9 @@ import (
 //	answer    1 if the member is overloaded, else 0 | a list with a report for each number
 //	report    state u8 | if it is done: [count u32 | (position u64 | parcel u16) … | position u64 …]
 //
-// The kind of the call, and not the question, says whether the arc lies within a zone. The last number identifies the batch. A
-// report has the gaps, and then all members of the arc if their sum differs.
+// The kind of the call, and not the question, says whether the arc lies within a zone. The last
+// number identifies the batch. A report has the gaps, and then all members of the arc if their sum
+// differs.
 
 var errMalformed = errors.New("malformed relay call")
 

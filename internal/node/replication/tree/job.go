@@ -9,11 +9,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A job is a set of parcels that we have to bring to other members. The mutex of the relay guards it.
+// A job is a set of parcels that we have to bring to other members. The mutex of the relay guards
+// it.
 type job struct {
 	parcels [][]byte
 	size    int // The size includes parcelCost for each parcel.
-	// isBulky says that a parcel takes seconds on a narrow link, so a delay is no reason to send it another way.
+	// isBulky says that a parcel takes seconds on a narrow link, so a delay is no reason to send it
+	// another way.
 	isBulky bool
 	open    int // This many tasks have not ended yet.
 	gaps    map[gap]struct{}
@@ -23,7 +25,8 @@ type job struct {
 const (
 	parcelCost = 64       // The bookkeeping for a parcel takes about this many bytes.
 	bulkySize  = 20 << 10 // No parcel of broadcasts has this many bytes.
-	// Once a job has maxGaps gaps, it notes only which members lack something, and not which parcels.
+	// Once a job has maxGaps gaps, it notes only which members lack something, and not which
+	// parcels.
 	maxGaps = 1 << 12
 )
 
@@ -126,7 +129,8 @@ func reportOn(view *ring, a arc, gaps map[gap]struct{}) []byte {
 	return r.bytes()
 }
 
-// A Delivery tracks a parcel that this node has sent through the relays. Its methods may be called concurrently.
+// A Delivery tracks a parcel that this node has sent through the relays. Its methods may be called
+// concurrently.
 type Delivery struct {
 	view   *View
 	gaps   map[gap]struct{}

@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A link queues the tasks for one member, their head. It makes one call at a time to keep their order. Relay.mu guards it.
+// A link queues the tasks for one member, their head. It makes one call at a time to keep their
+// order. Relay.mu guards it.
 type link struct {
 	to     swim.ID
 	queue  []task
@@ -71,7 +72,8 @@ func (r *Relay) serve(ctx context.Context, l *link) {
 	}
 }
 
-// next returns the next question of a link, or how long to wait for it. If it returns neither, it has removed the link.
+// next returns the next question of a link, or how long to wait for it. If it returns neither, it
+// has removed the link.
 func (r *Relay) next(l *link) (q question, wait time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,8 +106,8 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 // mustNotWait reports whether the next batch of a link gains nothing by waiting for more parcels.
 func (r *Relay) mustNotWait(l *link) bool { return r.load.isLight() || l.hasFullBatch() }
 
-// A batch of fullBatch bytes gains nothing by waiting for more parcels. Reports come back with the answers to batches, so waiting
-// would also limit the rate of a fast sender.
+// A batch of fullBatch bytes gains nothing by waiting for more parcels. Reports come back with the
+// answers to batches, so waiting would also limit the rate of a fast sender.
 const fullBatch = 16 << 10
 
 func (l *link) hasFullBatch() bool {
@@ -127,7 +129,8 @@ func (l *link) untaken() *batch {
 	return l.open[len(l.open)-1]
 }
 
-// cutBatch moves the first queued task into a new batch, with as many of the following tasks as fit.
+// cutBatch moves the first queued task into a new batch, with as many of the following tasks as
+// fit.
 func (l *link) cutBatch(room int) {
 	count, parcels, first := 0, 0, l.queue[0].arc()
 	for _, t := range l.queue {
@@ -193,7 +196,8 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 	}
 }
 
-// longestPoll is the longest gap between polls for reports, in units of Relay.interval. Polls also show that the head is alive.
+// longestPoll is the longest gap between polls for reports, in units of Relay.interval. Polls also
+// show that the head is alive.
 const longestPoll = 3
 
 func (l *link) takeReports(numbers []uint64, reports []batchReport) {

@@ -11,17 +11,21 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Config connects a relay to its node. All functions are called concurrently, and only View, Call and Take may block.
+// A Config connects a relay to its node. All functions are called concurrently, and only View, Call
+// and Take may block.
 type Config struct {
 	View func() *View
-	// Call returns the result of [Relay.Answer] at a member. isInZone says that the question has a batch for members of
-	// that member's zone. It calls stalled as soon as one way there has failed.
+	// Call returns the result of [Relay.Answer] at a member. isInZone says that the question has a
+	// batch for members of that member's zone. It calls stalled as soon as one way there has
+	// failed.
 	Call func(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error)
-	// Take applies another member's parcel locally, and reports whether to confirm it. self is our identity.
+	// Take applies another member's parcel locally, and reports whether to confirm it. self is our
+	// identity.
 	Take func(self swim.ID, parcel []byte) bool
 	// IsOlder reports whether a member is known to be of a release that does not relay.
 	IsOlder func(swim.ID) bool
-	// IgnoresZones reports whether a member is known to be of a release that cannot relay within its zone.
+	// IgnoresZones reports whether a member is known to be of a release that cannot relay within
+	// its zone.
 	IgnoresZones func(swim.ID) bool
 	// BatchSize returns how many bytes a call should have at most.
 	BatchSize func() int
@@ -33,7 +37,8 @@ type Config struct {
 	Period time.Duration // Period is the protocol's probe period.
 }
 
-// A Relay passes on the parcels of all members. It is safe for concurrent use, and has goroutines only while it has parcels.
+// A Relay passes on the parcels of all members. It is safe for concurrent use, and has goroutines
+// only while it has parcels.
 type Relay struct {
 	cfg      Config
 	interval time.Duration // Under load, the batches for one member are this far apart.
@@ -52,9 +57,11 @@ type Relay struct {
 }
 
 const (
-	// maxBytes limits the memory for other members' batches. Each batch counts as its content plus recordCost bytes.
+	// maxBytes limits the memory for other members' batches. Each batch counts as its content plus
+	// recordCost bytes.
 	maxBytes, recordCost = 64 << 20, 512
-	// maxAvoided limits how many unsuspected members we bypass. If more fail, the cause is probably on our side.
+	// maxAvoided limits how many unsuspected members we bypass. If more fail, the cause is probably
+	// on our side.
 	maxAvoided = 8
 )
 
@@ -68,7 +75,8 @@ func New(cfg Config) *Relay {
 	return &Relay{cfg: cfg, interval: min(cfg.Period, time.Second) * 3 / 20, patience: min(3*max(cfg.Period, time.Second), 10*time.Second)}
 }
 
-// Spread sends a parcel, which it keeps, to the other members of a view. When done it calls notify, which must not wait.
+// Spread sends a parcel, which it keeps, to the other members of a view. When done it calls notify,
+// which must not wait.
 func (r *Relay) Spread(view *View, parcel []byte, notify func()) *Delivery {
 	d, j := &Delivery{view: view}, newJob([][]byte{parcel})
 	j.finish = func(gaps map[gap]struct{}) {
@@ -89,7 +97,8 @@ func (r *Relay) IsOverloaded() bool {
 	return r.isOverloaded
 }
 
-// Answer answers another member's call without waiting for further members, and keeps body. See [Config].Call for isInZone.
+// Answer answers another member's call without waiting for further members, and keeps body. See
+// [Config].Call for isInZone.
 func (r *Relay) Answer(body []byte, isInZone bool) ([]byte, error) {
 	q, err := readQuestion(body)
 	q.arc.isInZone = isInZone

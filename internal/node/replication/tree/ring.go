@@ -29,8 +29,9 @@ func mix(x uint64) uint64 {
 
 // A ring holds members in the order of their positions, and their tree. It is never changed.
 //
-// The first member on the ring is the root. The others are divided by the leading bits of their positions, and each group
-// forms a subtree in the same way. So a subtree is a span of the ring, and a change of one member moves few others.
+// The first member on the ring is the root. The others are divided by the leading bits of their
+// positions, and each group forms a subtree in the same way. So a subtree is a span of the ring,
+// and a change of one member moves few others.
 type ring struct {
 	nodes  []node
 	self   int  // Our own index is -1 in the ring of another zone.
@@ -61,7 +62,8 @@ func newRing(nodes []node, self position, shape Shape) *ring {
 	return v
 }
 
-// link makes a subtree of the nodes from head up to end. The bits from shift upwards tell its branches apart.
+// link makes a subtree of the nodes from head up to end. The bits from shift upwards tell its
+// branches apart.
 func (v *ring) link(parent, head, end, shift int, shape Shape) {
 	v.nodes[head].parent = int32(parent)
 	v.nodes[head].end = int32(end)
@@ -75,7 +77,8 @@ func (v *ring) link(parent, head, end, shift int, shape Shape) {
 	}
 }
 
-// nearby yields the members that are not suspected among our neighbours in the tree, and then among theirs.
+// nearby yields the members that are not suspected among our neighbours in the tree, and then among
+// theirs.
 func (v *ring) nearby(yield func(swim.ID) bool) {
 	for i := range v.branches(v.self) {
 		if !v.nodes[i].isSuspect && !yield(v.nodes[i].id) {
@@ -98,11 +101,13 @@ func (v *ring) search(p position) (index int, found bool) {
 // A span is a number of consecutive members of a ring. It may wrap around.
 type span struct{ start, count int }
 
-// An arc describes a span by its first and last position, inclusive, so that members with different views can interpret it.
+// An arc describes a span by its first and last position, inclusive, so that members with different
+// views can interpret it.
 type arc struct {
 	first, last position
 	sum         position // The sum of the members' positions shows the receiver whether it knows the same members.
-	// isInZone says that the arc has only the members of the receiver's zone. The kind of the call carries this.
+	// isInZone says that the arc has only the members of the receiver's zone. The kind of the call
+	// carries this.
 	isInZone bool
 }
 
@@ -123,7 +128,8 @@ func (v *ring) positions(s span) iter.Seq[position] {
 	}
 }
 
-// arcOf returns the arc of a span that is not empty. The arc of a single member means the same in every ring.
+// arcOf returns the arc of a span that is not empty. The arc of a single member means the same in
+// every ring.
 func (v *ring) arcOf(s span) arc {
 	first, last := &v.nodes[s.start], &v.nodes[(s.start+s.count-1)%len(v.nodes)]
 	a := arc{first.position, last.position, last.sum - first.sum + first.position, v.isZone && s.count > 1}
@@ -146,7 +152,8 @@ func (v *ring) spanOf(a arc) span {
 	return span{start % len(v.nodes), end - start}
 }
 
-// branches yields the neighbours of a member, each with the span of itself and the members behind it.
+// branches yields the neighbours of a member, each with the span of itself and the members behind
+// it.
 func (v *ring) branches(of int) iter.Seq2[int, span] {
 	return func(yield func(int, span) bool) {
 		parent, end := int(v.nodes[of].parent), int(v.nodes[of].end)
@@ -161,8 +168,8 @@ func (v *ring) branches(of int) iter.Seq2[int, span] {
 	}
 }
 
-// divide yields the parts of a span that lie behind each neighbour of the member at. Together they cover the span except for that
-// member. A neighbour may itself be outside its part.
+// divide yields the parts of a span that lie behind each neighbour of the member at. Together they
+// cover the span except for that member. A neighbour may itself be outside its part.
 func (v *ring) divide(s span, at int) iter.Seq2[int, span] {
 	return func(yield func(int, span) bool) {
 		for neighbour, branch := range v.branches(at) {

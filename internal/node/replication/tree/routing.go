@@ -7,9 +7,11 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file chooses the head of each task: the member that forwards it. All its functions require Relay.mu to be held.
+// This file chooses the head of each task: the member that forwards it. All its functions require
+// Relay.mu to be held.
 
-// begin splits a task that this node must forward among its neighbours in the tree, and sends the same job to otherZones.
+// begin splits a task that this node must forward among its neighbours in the tree, and sends the
+// same job to otherZones.
 func (r *Relay) begin(view *View, ours task, otherZones []*ring) {
 	if len(r.links) > 0 && view != r.reviewed { // Otherwise the job would overtake jobs that wait for a failed head.
 		r.reviewAll(view)
@@ -24,8 +26,9 @@ func (r *Relay) begin(view *View, ours task, otherZones []*ring) {
 	j.release()
 }
 
-// enter hands a job to one member of another zone, which is responsible for that whole zone. It is the first suitable one after
-// our own position, so that different writers enter the zone through different members.
+// enter hands a job to one member of another zone, which is responsible for that whole zone. It is
+// the first suitable one after our own position, so that different writers enter the zone through
+// different members.
 func (r *Relay) enter(j *job, zone *ring, self position) {
 	size := len(zone.nodes)
 	first, _ := zone.search(self)
@@ -60,13 +63,15 @@ func (r *Relay) maySend(t task) bool {
 	return !isUnable && !to.isSuspect && !t.since.Before(r.avoided[to.id])
 }
 
-// bypass splits a task, so that its head gets only its own copy and we serve the members behind the head.
+// bypass splits a task, so that its head gets only its own copy and we serve the members behind the
+// head.
 func (r *Relay) bypass(t task) {
 	r.enqueue(task{t.job, t.ring, span{t.head, 1}, t.head, t.since})
 	r.passOn(t)
 }
 
-// avoid stops using a member as a relay for a while. It reports false if too many members are already avoided.
+// avoid stops using a member as a relay for a while. It reports false if too many members are
+// already avoided.
 func (r *Relay) avoid(id swim.ID) bool {
 	now := time.Now()
 	maps.DeleteFunc(r.avoided, func(_ swim.ID, until time.Time) bool { return now.After(until) })

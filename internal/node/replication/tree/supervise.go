@@ -9,9 +9,11 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 )
 
-// This file reassigns the tasks of relays that are gone, silent or slow. All functions except supervise require Relay.mu.
+// This file reassigns the tasks of relays that are gone, silent or slow. All functions except
+// supervise require Relay.mu.
 
-// A relay gives up on a head that still answers when a task has lasted longestTask times Relay.patience.
+// A relay gives up on a head that still answers when a task has lasted longestTask times
+// Relay.patience.
 const longestTask = 100
 
 // supervise reviews the links in each interval, until there is none.
@@ -90,7 +92,8 @@ func (r *Relay) dissolve(l *link) {
 	}
 }
 
-// relieve bypasses the head of a link. It also resends the matching open batches, or later batches would overtake them.
+// relieve bypasses the head of a link. It also resends the matching open batches, or later batches
+// would overtake them.
 func (r *Relay) relieve(l *link, resends func(task) bool) {
 	for _, t := range append(l.removeOpen(resends), l.removeQueued(isShared)...) {
 		r.bypass(t)

@@ -32,7 +32,8 @@ func idOf(i int) swim.ID {
 	return id
 }
 
-// viewOf returns the view of a member that knows some of the first members, which are all in one zone.
+// viewOf returns the view of a member that knows some of the first members, which are all in one
+// zone.
 func viewOf(self, size int, knows func() bool) *View {
 	return viewWithZones(self, size, knows, inZones(1))
 }

@@ -19,12 +19,14 @@ type Shape struct {
 // DefaultShape arranges 1,000 members in a tree of four or five levels.
 var DefaultShape = Shape{MaxDirect: 40, MaxLight: 250, Bits: 3, MaxLeaves: 10}
 
-// maxZones limits the number of other zones that each get a copy from a writer. With more zones, the writer ignores zones.
+// maxZones limits the number of other zones that each get a copy from a writer. With more zones,
+// the writer ignores zones.
 const maxZones = 32
 
 // A View has the trees of the active members at one moment. It is never changed.
 type View struct {
-	// The embedded ring has all members. It is used if the zones are not, and for the batches of writers that ignore them.
+	// The embedded ring has all members. It is used if the zones are not, and for the batches of
+	// writers that ignore them.
 	*ring
 	// ownZone is the ring of our own zone, or the ring of all members if the zones are ignored.
 	ownZone    *ring
@@ -32,7 +34,8 @@ type View struct {
 	newest     uint64
 }
 
-// A ZoneFunc returns the zone of a member, and whether that is known yet. Members without a zone share the empty name.
+// A ZoneFunc returns the zone of a member, and whether that is known yet. Members without a zone
+// share the empty name.
 type ZoneFunc func(swim.Member[swim.ID]) (zone string, isKnown bool)
 
 // NewView returns the trees of this member and the other active members.
@@ -66,8 +69,9 @@ func NewView(self swim.Member[swim.ID], others map[swim.Addr]swim.Member[swim.ID
 	return v
 }
 
-// divideByZone returns the nodes of each zone, or nil if there is only one zone or there are too many. A member whose zone
-// is not known yet counts as a zone of its own, so nobody relays to it or through it by mistake.
+// divideByZone returns the nodes of each zone, or nil if there is only one zone or there are too
+// many. A member whose zone is not known yet counts as a zone of its own, so nobody relays to it or
+// through it by mistake.
 func divideByZone(nodes []node, zoneOf func(node) (string, bool)) (zones [][]node) {
 	indices := make(map[string]int)
 	for _, n := range nodes {
@@ -96,7 +100,8 @@ func (v *View) Others() int { return len(v.nodes) - 1 }
 // Newest returns the highest generation among the other members.
 func (v *View) Newest() uint64 { return v.newest }
 
-// Nearby yields the unsuspected members that are close to us in the trees, our own zone first. Members may repeat.
+// Nearby yields the unsuspected members that are close to us in the trees, our own zone first.
+// Members may repeat.
 func (v *View) Nearby() iter.Seq[swim.ID] {
 	return func(yield func(swim.ID) bool) {
 		for _, r := range [...]*ring{v.ownZone, v.ring} {

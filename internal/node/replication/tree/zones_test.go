@@ -17,8 +17,8 @@ func (c *cluster) dealZones(knows func() bool, zoneOf ZoneFunc) {
 	}
 }
 
-// spreadAmongZones lets member 0 send a parcel to three zones, and returns how many copies have crossed between them. It
-// checks that each living member has got the parcel once and is confirmed.
+// spreadAmongZones lets member 0 send a parcel to three zones, and returns how many copies have
+// crossed between them. It checks that each living member has got the parcel once and is confirmed.
 func (c *cluster) spreadAmongZones(t *testing.T, parcel int) (crossings int) {
 	t.Helper()
 	writer := c.members[idOf(0)]
@@ -103,7 +103,8 @@ func TestParcelsWaitForEachOtherOnlyUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 60, always)
 		writer, next := c.members[idOf(0)], 0
-		// send returns how many of some parcels have reached the last member before the next one is sent.
+		// send returns how many of some parcels have reached the last member before the next one is
+		// sent.
 		send := func(count int, pause time.Duration) (prompt int) {
 			for range count {
 				writer.Spread(writer.view, fmt.Append(nil, next), func() {})

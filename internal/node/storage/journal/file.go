@@ -11,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
-// A file is a journal on the disk. It is opened for each write, so that its removal or replacement is noticed.
+// A file is a journal on the disk. It is opened for each write, so that its removal or replacement
+// is noticed.
 type file struct {
 	path  string
 	size  int64 // size counts the bytes up to the end of the last complete frame.
@@ -50,7 +51,8 @@ func (f *file) write(flag int, b []byte, records iter.Seq[[]byte]) (err error) {
 	return nil
 }
 
-// writeFrames writes b and then the records, starting at an offset of their file. It returns the offset of their end.
+// writeFrames writes b and then the records, starting at an offset of their file. It returns the
+// offset of their end.
 func writeFrames(out io.Writer, b []byte, offset int64, records iter.Seq[[]byte]) (end int64, err error) {
 	for record := range records {
 		b = appendFrame(b, offset, record)
@@ -67,7 +69,8 @@ func writeFrames(out io.Writer, b []byte, offset int64, records iter.Seq[[]byte]
 	return offset + int64(len(b)), err
 }
 
-// cutOff truncates the incomplete data that a crash or a failed write has left after the last complete frame.
+// cutOff truncates the incomplete data that a crash or a failed write has left after the last
+// complete frame.
 func (f *file) cutOff(out *os.File) error {
 	switch info, err := out.Stat(); {
 	case err != nil:
@@ -100,8 +103,9 @@ type compaction struct {
 	done chan error
 }
 
-// install completes the new file, unless the snapshot has failed, and puts it in place of the old one. If the rename fails,
-// either file may be in place, so old.size is set to 0 to force a rewrite.
+// install completes the new file, unless the snapshot has failed, and puts it in place of the old
+// one. If the rename fails, either file may be in place, so old.size is set to 0 to force a
+// rewrite.
 func (c *compaction) install(old *file, failed error) error {
 	if failed == nil && len(c.tail) > 0 {
 		failed = c.append(c.tail)

@@ -15,11 +15,13 @@ import (
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
-// A file consists of a version line followed by frames. The first frame holds the cluster name, and each later frame a record:
+// A file consists of a version line followed by frames. The first frame holds the cluster name, and
+// each later frame a record:
 //
 //	length u32 | checksum of the record u32 | checksum of these and the frame's offset u32 | record
 //
-// The offset keeps a reader that searches for the next frame after damage from mistaking a record's content for a frame.
+// The offset keeps a reader that searches for the next frame after damage from mistaking a record's
+// content for a frame.
 const (
 	header    = "selkie maps 1\n"
 	frameHead = 12
@@ -52,8 +54,9 @@ type content struct {
 // readBuffer is how many bytes are read at once.
 const readBuffer = 32 << 10
 
-// parse reads a file of size bytes as a stream, so it needs memory for only one record. It passes each record to load, which must
-// not keep it. It stops after the first frame if that has another label.
+// parse reads a file of size bytes as a stream, so it needs memory for only one record. It passes
+// each record to load, which must not keep it. It stops after the first frame if that has another
+// label.
 func parse(file io.ReaderAt, size int64, label string, load func(record []byte)) (c content, err error) {
 	written, err := sizeWithoutZeros(file, size) // A crash may leave zeros in place of the last write.
 	if err != nil {
@@ -103,7 +106,8 @@ func parse(file io.ReaderAt, size int64, label string, load func(record []byte))
 	return c, nil
 }
 
-// readHeader skips the line with the version, and reports whether it is intact. Another version is an error.
+// readHeader skips the line with the version, and reports whether it is intact. Another version is
+// an error.
 func readHeader(in *bufio.Reader) (isIntact bool, err error) {
 	start, err := in.Peek(readBuffer)
 	if err != nil && !errors.Is(err, io.EOF) {

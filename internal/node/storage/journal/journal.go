@@ -1,5 +1,6 @@
-// Package journal keeps the records of the maps in a file. It appends changes as they come, and replaces the file by a snapshot
-// when the file has doubled in size. After a crash at any byte the file has all records up to some point.
+// Package journal keeps the records of the maps in a file. It appends changes as they come, and
+// replaces the file by a snapshot when the file has doubled in size. After a crash at any byte the
+// file has all records up to some point.
 package journal
 
 import (
@@ -25,7 +26,8 @@ type Config struct {
 	Label string
 	// Load is given each saved record in order. It must not keep the bytes.
 	Load func(record []byte) error
-	// Admit is called before each write, and returns how many bytes to write. Tests use it to simulate disk failures.
+	// Admit is called before each write, and returns how many bytes to write. Tests use it to
+	// simulate disk failures.
 	Admit func(size int) (int, error)
 }
 
@@ -51,11 +53,13 @@ type Journal struct {
 }
 
 const (
-	// pause is the interval between writes, unless a caller is waiting. retry is the delay after a failed write.
+	// pause is the interval between writes, unless a caller is waiting. retry is the delay after a
+	// failed write.
 	pause, retry = 100 * time.Millisecond, time.Second
 	// slow is how long a record may stay unsaved before Err reports it.
 	slow = 5 * time.Second
-	// maxWaiting limits the bytes of queued records while the disk works, and maxWaitingInVain while writes fail.
+	// maxWaiting limits the bytes of queued records while the disk works, and maxWaitingInVain
+	// while writes fail.
 	maxWaiting, maxWaitingInVain = 64 << 20, 1 << 20
 	// A file is compacted when it is larger than twice the snapshot size plus slack bytes.
 	slack = 1 << 20
@@ -67,8 +71,9 @@ var ErrSlow = errors.New("the disk does not answer")
 // An Aside is a file that could not be used as it was, and is kept under another name.
 type Aside struct{ Path, Reason string }
 
-// Open loads a file, if there is one. If the file is damaged, Open loads the intact records and keeps a copy under another name.
-// A file that cannot be read, or is of another version, is an error and stays as it is.
+// Open loads a file, if there is one. If the file is damaged, Open loads the intact records and
+// keeps a copy under another name. A file that cannot be read, or is of another version, is an
+// error and stays as it is.
 func Open(cfg Config) (*Journal, *Aside, error) {
 	j := &Journal{
 		label: cfg.Label, file: file{path: cfg.Path, admit: cfg.Admit},
@@ -126,7 +131,8 @@ func copyFile(out io.Writer, path string) error {
 	return err
 }
 
-// whyForeign describes the mismatch if the file belongs to a cluster other than label, and otherwise returns "".
+// whyForeign describes the mismatch if the file belongs to a cluster other than label, and
+// otherwise returns "".
 func (c content) whyForeign(label string) string {
 	if c.label == nil || string(c.label) == label {
 		return ""
@@ -134,7 +140,8 @@ func (c content) whyForeign(label string) string {
 	return fmt.Sprintf("they are of cluster %q, and this node is of %q", c.label, label)
 }
 
-// Inspect returns why [Open] would set a file aside, or the error with which it would fail. It changes nothing.
+// Inspect returns why [Open] would set a file aside, or the error with which it would fail. It
+// changes nothing.
 func Inspect(path, label string) (reason string, err error) {
 	c, err := read(path, label, func([]byte) {})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -149,7 +156,8 @@ func Inspect(path, label string) (reason string, err error) {
 	return cmp.Or(c.whyForeign(label), reason), nil
 }
 
-// SetAside writes records to a backup file in the journal's directory and format, and returns the file's name.
+// SetAside writes records to a backup file in the journal's directory and format, and returns the
+// file's name.
 func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
 	return durable.WriteAside(j.file.path, func(out io.Writer) error {
 		_, err := writeFrames(out, appendFrame([]byte(header), 0, []byte(j.label)), 0, records)
@@ -157,7 +165,8 @@ func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
 	})
 }
 
-// Append queues a record without waiting for the disk. The caller must not change the record afterwards.
+// Append queues a record without waiting for the disk. The caller must not change the record
+// afterwards.
 func (j *Journal) Append(record []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -169,8 +178,8 @@ func (j *Journal) Append(record []byte) {
 	chans.Signal(j.wake)
 }
 
-// queue replaces the records that wait. It drops them if a snapshot is due anyway, or if they take too much memory, and
-// then a snapshot becomes due. The mutex is held.
+// queue replaces the records that wait. It drops them if a snapshot is due anyway, or if they take
+// too much memory, and then a snapshot becomes due. The mutex is held.
 func (j *Journal) queue(records [][]byte, size int) {
 	isTooMuch := size > maxWaiting || (size > maxWaitingInVain && j.err() != nil)
 	if j.overflow || isTooMuch {
@@ -225,8 +234,9 @@ func (j *Journal) err() error {
 	return j.failure
 }
 
-// Run writes queued records until stop is closed, and returns an error if any are unsaved then. snapshot returns records that
-// replace all records appended so far, and size is the approximate size of the current snapshot in bytes.
+// Run writes queued records until stop is closed, and returns an error if any are unsaved then.
+// snapshot returns records that replace all records appended so far, and size is the approximate
+// size of the current snapshot in bytes.
 func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[]byte]) error {
 	j.compactAt = 2*int64(size) + slack
 	for {
@@ -321,7 +331,8 @@ func (j *Journal) append(records [][]byte, size int) error {
 	return nil
 }
 
-// compact begins a compaction. Waiting records may be in the snapshot too, but loading them twice gives the same state.
+// compact begins a compaction. Waiting records may be in the snapshot too, but loading them twice
+// gives the same state.
 func (j *Journal) compact(snapshot func() iter.Seq[[]byte]) {
 	c := &compaction{file: file{path: j.file.path + ".new", admit: j.file.admit}, done: make(chan error, 1)}
 	records := snapshot()

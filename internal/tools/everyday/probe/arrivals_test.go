@@ -17,7 +17,8 @@ type arrivals struct {
 type item struct {
 	sender int
 	sent   time.Time
-	// These have the members that the item has reached, and the time at which it reached the latest one.
+	// These have the members that the item has reached, and the time at which it reached the latest
+	// one.
 	reached          map[int]bool
 	toAll, toOwnZone time.Duration
 }
@@ -46,8 +47,8 @@ func (a *arrivals) note(member int, payload []byte) {
 	}
 }
 
-// delays returns how long some items took to reach all members, and all of their senders' zones. It reports false if one
-// is still on its way.
+// delays returns how long some items took to reach all members, and all of their senders' zones. It
+// reports false if one is still on its way.
 func (a *arrivals) delays(items []*item) (toAll, toOwnZone []time.Duration, isComplete bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -16,7 +16,8 @@ import (
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 
-// A cluster has members with default settings. Member i is in zone i % zones, and has a tag that says so.
+// A cluster has members with default settings. Member i is in zone i % zones, and has a tag that
+// says so.
 type cluster struct {
 	network
 	t        *testing.T
@@ -55,7 +56,8 @@ func startCluster(t *testing.T, n network, size int) *cluster {
 	return c
 }
 
-// start starts a member, which notes what reaches it and answers each request with 100 bytes, or an empty one with 4 kB.
+// start starts a member, which notes what reaches it and answers each request with 100 bytes, or an
+// empty one with 4 kB.
 func (c *cluster) start(i int, key selkie.Key, ca *certtest.Cert) {
 	host, zone := c.paths.Host(addrOf(i)), fmt.Sprint("zone-", i%c.zones)
 	host.SetZone(zone)

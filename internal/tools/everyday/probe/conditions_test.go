@@ -61,7 +61,8 @@ func (n network) localRoundTrip() time.Duration {
 	return nearRoundTrip
 }
 
-// isPlain reports whether the network is one for which the bounds hold: UDP without loss, and 1 ms within a zone.
+// isPlain reports whether the network is one for which the bounds hold: UDP without loss, and 1 ms
+// within a zone.
 func (n network) isPlain() bool {
 	return !n.isTLS && n.loss == 0 && n.localRoundTrip() == nearRoundTrip
 }

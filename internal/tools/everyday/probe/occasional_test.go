@@ -12,7 +12,8 @@ import (
 
 const largeAnswer = 4000
 
-// measureOccasionalUse measures what is too large for a packet, and too rare to keep a connection busy.
+// measureOccasionalUse measures what is too large for a packet, and too rare to keep a connection
+// busy.
 func (c *cluster) measureOccasionalUse() {
 	took, _ := c.request(load{10, 0, 5 * time.Second, time.Minute}) // Two members are asked in turn.
 	c.addTime("Every ten seconds, a request with an answer of 4 kB (median)", percentile(took, 50), c.roundTrip, boundIf(c.isPlain(), 2*c.roundTrip+10*ms))
@@ -21,8 +22,9 @@ func (c *cluster) measureOccasionalUse() {
 	c.addTime("Every ten seconds, a write of 3 kB reaches all (median)", percentile(toAll, 50), c.roundTrip/2, boundIf(c.isPlain(), c.roundTrip+10*ms))
 }
 
-// measureCopy returns how long a new member takes to copy the maps of a cluster of its own, for the column of some size. Its
-// two members share the writes, as release 0.5 requires. The short test copies a tenth.
+// measureCopy returns how long a new member takes to copy the maps of a cluster of its own, for the
+// column of some size. Its two members share the writes, as release 0.5 requires. The short test
+// copies a tenth.
 func measureCopy(t *testing.T, n network, column int) figure {
 	c := startCluster(t, n, 2)
 	count := 1000

@@ -13,8 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
-// countReversedPairs lets one member write pairs of a value and a pointer to it, with mixed sizes and pauses. It returns for
-// how many pairs some member had the pointer before the value.
+// countReversedPairs lets one member write pairs of a value and a pointer to it, with mixed sizes
+// and pauses. It returns for how many pairs some member had the pointer before the value.
 func (c *cluster) countReversedPairs(pairs int) (count int) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()

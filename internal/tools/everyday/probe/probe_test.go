@@ -16,7 +16,8 @@ import (
 
 var isPrinting = flag.Bool("print", false, "measure all conditions, and print each figure as a line of JSON instead of checking it")
 
-// A figure is one cell of the table. The command everyday decodes it into its type of the same name.
+// A figure is one cell of the table. The command everyday decodes it into its type of the same
+// name.
 type figure struct {
 	Title     string
 	Unit      string // empty for a count
@@ -86,7 +87,8 @@ func measure(t *testing.T, n network, size int) {
 	})
 }
 
-// TestEverydayConditions checks the bounds for a sample of the conditions, or prints the figures of all.
+// TestEverydayConditions checks the bounds for a sample of the conditions, or prints the figures of
+// all.
 func TestEverydayConditions(t *testing.T) {
 	for _, size := range sizes {
 		for _, n := range networks {

@@ -16,8 +16,8 @@ type load struct {
 	pause, timeout time.Duration
 }
 
-// request runs a load, and returns the times of its requests. That of a failed one is its timeout. The requests go in turn
-// to members 1 and 2, which are in other zones if there are any.
+// request runs a load, and returns the times of its requests. That of a failed one is its timeout.
+// The requests go in turn to members 1 and 2, which are in other zones if there are any.
 func (c *cluster) request(l load) (took []time.Duration, failed int) {
 	took = make([]time.Duration, l.count)
 	var all sync.WaitGroup
@@ -75,7 +75,8 @@ func (c *cluster) measureRequests() {
 	})
 }
 
-// measureRecovery makes 300 requests a second before, during and after a fault, and counts the failures of those after it.
+// measureRecovery makes 300 requests a second before, during and after a fault, and counts the
+// failures of those after it.
 func (c *cluster) measureRecovery(title string, timeout time.Duration, fault func()) {
 	const pause = time.Second / 300
 	var earlier sync.WaitGroup

@@ -47,8 +47,8 @@ func (c *cluster) atRandom(rate float64) func() time.Duration {
 	return func() time.Duration { return time.Duration(c.random.ExpFloat64() / rate * float64(time.Second)) }
 }
 
-// spread runs a series, and returns how long its items took to reach all members, and their own zones. It then waits until
-// the cluster is quiet again.
+// spread runs a series, and returns how long its items took to reach all members, and their own
+// zones. It then waits until the cluster is quiet again.
 func (c *cluster) spread(s series) (toAll, toOwnZone []time.Duration) {
 	var items []*item
 	for range s.count {
@@ -104,7 +104,8 @@ func (c *cluster) measureWrites() {
 	}
 }
 
-// measureCrossings counts the copies of a large value that cross zones, beyond the traffic of the idle cluster.
+// measureCrossings counts the copies of a large value that cross zones, beyond the traffic of the
+// idle cluster.
 func (c *cluster) measureCrossings(size int) {
 	const count = 5
 	began, before := time.Now(), c.paths.Sent()

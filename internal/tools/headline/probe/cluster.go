@@ -8,7 +8,8 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// startNode starts a member on loopback, with a key, a name and two tags. The first member has no seed.
+// startNode starts a member on loopback, with a key, a name and two tags. The first member has no
+// seed.
 func startNode(name, seed string) (*selkie.Node, error) {
 	cfg := selkie.Config{
 		Keys: []selkie.Key{{1}},
@@ -22,7 +23,8 @@ func startNode(name, seed string) (*selkie.Node, error) {
 }
 
 // startCluster starts members that join the first one, with a pause after each. It returns when all
-// know all names, or else when the time limit has passed. firstIDs are the identities with which they started.
+// know all names, or else when the time limit has passed. firstIDs are the identities with which
+// they started.
 func startCluster(cfg config, pause time.Duration) (nodes []*selkie.Node, firstIDs []selkie.ID, converged bool, err error) {
 	deadline := time.Now().Add(cfg.limit)
 	seed := ""
@@ -46,7 +48,8 @@ func startCluster(cfg config, pause time.Duration) (nodes []*selkie.Node, firstI
 	return nodes, firstIDs, true, nil
 }
 
-// startConverged is startCluster for benchmarks that can measure nothing without a complete cluster.
+// startConverged is startCluster for benchmarks that can measure nothing without a complete
+// cluster.
 func startConverged(cfg config, pause time.Duration) ([]*selkie.Node, error) {
 	nodes, _, converged, err := startCluster(cfg, pause)
 	if err == nil && !converged {
@@ -59,7 +62,8 @@ func errNotConverged(cfg config) error {
 	return fmt.Errorf("the %d members did not know each other within %v", cfg.members, cfg.limit)
 }
 
-// awaitNames reports whether a node comes to know the names of that many live members before the deadline.
+// awaitNames reports whether a node comes to know the names of that many live members before the
+// deadline.
 func awaitNames(node *selkie.Node, members int, deadline time.Time) bool {
 	for knownNames(node) < members {
 		if time.Now().After(deadline) {

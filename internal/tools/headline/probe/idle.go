@@ -6,7 +6,8 @@ import (
 )
 
 // measureIdle measures what one member of an idle cluster costs: milliseconds of CPU time for each
-// second, and KiB of heap. The members join one after another, so that no backlog is left to work off.
+// second, and KiB of heap. The members join one after another, so that no backlog is left to work
+// off.
 func measureIdle(cfg config) (result, error) {
 	heapBefore := liveHeap()
 	nodes, err := startConverged(cfg, 20*time.Millisecond)

@@ -6,11 +6,12 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// measureJoin lets all members join the first one at once. It measures the seconds and CPU seconds until all know all
-// names, and counts the suspicions that members have refuted by then, and the members that were declared down.
+// measureJoin lets all members join the first one at once. It measures the seconds and CPU seconds
+// until all know all names, and counts the suspicions that members have refuted by then, and the
+// members that were declared down.
 //
-// If the configuration has a duration, the cluster runs until that time after its start, so that work which is only put
-// off counts too. Then the members are closed one after another.
+// If the configuration has a duration, the cluster runs until that time after its start, so that
+// work which is only put off counts too. Then the members are closed one after another.
 func measureJoin(cfg config) (result, error) {
 	began, cpuBefore := time.Now(), cpuTime()
 	nodes, firstIDs, converged, err := startCluster(cfg, 0)
@@ -42,7 +43,8 @@ func measureJoin(cfg config) (result, error) {
 	return measured, nil
 }
 
-// measureClose returns the CPU seconds that it takes to close nodes one after another, or as many as close by a deadline.
+// measureClose returns the CPU seconds that it takes to close nodes one after another, or as many
+// as close by a deadline.
 func measureClose(nodes []*selkie.Node, deadline time.Time) sample {
 	cpuBefore := cpuTime()
 	for len(nodes) > 0 && time.Now().Before(deadline) {

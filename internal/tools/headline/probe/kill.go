@@ -41,7 +41,8 @@ func measureKill(cfg config) (result, error) {
 			if e.Addr != victim || e.Time.Before(killed) {
 				continue
 			}
-			// A member that hears of the death before it has a proof of its own also knows that the process is gone.
+			// A member that hears of the death before it has a proof of its own also knows that the
+			// process is gone.
 			gone.add(e.observer, e.Time.Sub(killed))
 			if e.Kind == eventDown {
 				down.add(e.observer, e.Time.Sub(killed))
@@ -57,8 +58,8 @@ func measureKill(cfg config) (result, error) {
 
 var errExited = errors.New("a member process exited unexpectedly")
 
-// startProcesses starts the member processes one after another, and waits until all know all names. It
-// returns the address of the last one. The caller must end the processes, also after an error.
+// startProcesses starts the member processes one after another, and waits until all know all names.
+// It returns the address of the last one. The caller must end the processes, also after an error.
 func startProcesses(cfg config, events chan event) (processes []*exec.Cmd, last string, err error) {
 	timeout := time.After(cfg.limit)
 	started, ready := 0, 0
@@ -100,7 +101,8 @@ func (d delays) add(observer int, delay time.Duration) {
 	}
 }
 
-// longest returns the longest delay in milliseconds, or the limit as a lower bound if an observer is missing.
+// longest returns the longest delay in milliseconds, or the limit as a lower bound if an observer
+// is missing.
 func (d delays) longest(observers int, limit time.Duration) sample {
 	if len(d) < observers {
 		return sample{Value: limit.Seconds() * 1000, LowerBound: true}

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// measureRequest measures the mean round trip of consecutive requests of 100 bytes, in microseconds.
+// measureRequest measures the mean round trip of consecutive requests of 100 bytes, in
+// microseconds.
 func measureRequest(cfg config) (result, error) {
 	nodes, err := startConverged(cfg, 0)
 	if err != nil {

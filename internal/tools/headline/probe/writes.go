@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// measureWrites lets every member write 100 bytes every five seconds. It measures the CPU milliseconds of a member in a
-// second, and the median milliseconds until the first member has a write. The first write of each is not counted.
+// measureWrites lets every member write 100 bytes every five seconds. It measures the CPU
+// milliseconds of a member in a second, and the median milliseconds until the first member has a
+// write. The first write of each is not counted.
 func measureWrites(cfg config) (result, error) {
 	const every = 5 * time.Second
 	nodes, err := startConverged(cfg, 5*time.Millisecond)

@@ -18,7 +18,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// clone returns a shell in a directory of a copy of the working tree, so that recipes may write files.
+// clone returns a shell in a directory of a copy of the working tree, so that recipes may write
+// files.
 func clone(t *testing.T, dir string) *recipe.Shell {
 	t.Helper()
 	root := t.TempDir()

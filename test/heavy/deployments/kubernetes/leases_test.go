@@ -48,7 +48,8 @@ func collectLines(t *testing.T) (sink string, lines func() string) {
 	}
 }
 
-// provideJob stands in for the reader's image: it mounts a script where the patch expects the command.
+// provideJob stands in for the reader's image: it mounts a script where the patch expects the
+// command.
 func (n *namespace) provideJob(script string) {
 	n.t.Helper()
 	const mount = `{"spec":{"template":{"spec":{

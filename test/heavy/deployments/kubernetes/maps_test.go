@@ -69,7 +69,8 @@ func (n *namespace) guardEntry() (stop func()) {
 	})
 }
 
-// sample runs check ten times a second in the background, until it fails, stop is called or the test ends.
+// sample runs check ten times a second in the background, until it fails, stop is called or the
+// test ends.
 func sample(t *testing.T, check func(context.Context) error) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var sampler sync.WaitGroup

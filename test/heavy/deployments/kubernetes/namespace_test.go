@@ -81,7 +81,8 @@ func (n *namespace) secret(item string) string {
 	return string(value)
 }
 
-// rollOut applies the workload, and checks that its pods are one cluster as soon as the rollout ends.
+// rollOut applies the workload, and checks that its pods are one cluster as soon as the rollout
+// ends.
 func (n *namespace) rollOut() {
 	n.t.Helper()
 	n.Follow(apply)

@@ -13,7 +13,8 @@ import (
 	"github.com/selkie-go/selkie/test/heavy/deployments/internal/recipe"
 )
 
-// promptly limits the wait for a changed Secret. Without the annotation, the kubelet takes up to 90 s.
+// promptly limits the wait for a changed Secret. Without the annotation, the kubelet takes up to 90
+// s.
 const promptly = 30 * time.Second
 
 func TestNewTokenTakesEffectWithoutARestart(t *testing.T) {
@@ -146,7 +147,8 @@ func TestNewCertificateTakesEffectAndCutsNobodyOff(t *testing.T) {
 	})
 }
 
-// wantNewPodToJoin replaces one pod. Its successor has only the present Secret, and must get the entry.
+// wantNewPodToJoin replaces one pod. Its successor has only the present Secret, and must get the
+// entry.
 func (n *namespace) wantNewPodToJoin() {
 	n.t.Helper()
 	old := n.readyPods()

@@ -28,7 +28,8 @@ func (n *namespace) awaitNewPod(old []pod) {
 	})
 }
 
-// namesCause returns an error unless the pod of POD names a cause, both when it is asked and in its log.
+// namesCause returns an error unless the pod of POD names a cause, both when it is asked and in its
+// log.
 func (n *namespace) namesCause(cause string) error {
 	n.t.Helper()
 	for _, script := range []string{askPod.Text(n.t), `kubectl logs "$POD"`} {
@@ -48,8 +49,8 @@ func (n *namespace) awaitCause(cause string) {
 	recipe.Eventually(n.t, 2*time.Minute, func() error { return n.namesCause(cause) })
 }
 
-// stopped returns an error unless the rollout has taken away one of the old pods, and the others are
-// the only ready ones.
+// stopped returns an error unless the rollout has taken away one of the old pods, and the others
+// are the only ready ones.
 func (n *namespace) stopped(old []pod) error {
 	ready := n.pods.ready()
 	if len(ready) != replicas-1 || slices.ContainsFunc(ready, func(p pod) bool { return !p.in(old) }) {
@@ -169,8 +170,8 @@ func TestRolloutStopsWhileDNSIsDown(t *testing.T) {
 	}
 }
 
-// blockDNS applies a verdict of nftables to all queries, in place of an earlier one. CoreDNS runs in
-// the network namespace of the tests.
+// blockDNS applies a verdict of nftables to all queries, in place of an earlier one. CoreDNS runs
+// in the network namespace of the tests.
 func blockDNS(t *testing.T, verdict string) (restore func()) {
 	t.Helper()
 	const remove = "add table ip outage; delete table ip outage"
@@ -183,8 +184,8 @@ func blockDNS(t *testing.T, verdict string) (restore func()) {
 	return restore
 }
 
-// The firewall also makes the old agents unready, and the rollout of a DaemonSet replaces all unready pods at once.
-// This test is not parallel, because the firewall applies to all namespaces.
+// The firewall also makes the old agents unready, and the rollout of a DaemonSet replaces all
+// unready pods at once. This test is not parallel, because the firewall applies to all namespaces.
 func TestRolloutStopsAtAFirewallBetweenThePods(t *testing.T) {
 	n := prepare(t, daemonSet)
 	n.rollOut()

@@ -8,7 +8,8 @@ import (
 	"github.com/selkie-go/selkie/test/heavy/deployments/internal/recipe"
 )
 
-// installRelease installs the latest release with its own manifests and the commands of its own page.
+// installRelease installs the latest release with its own manifests and the commands of its own
+// page.
 func (n *namespace) installRelease() {
 	n.t.Helper()
 	repository, err := filepath.Abs(recipe.Repository)

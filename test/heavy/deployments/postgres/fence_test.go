@@ -69,7 +69,8 @@ func (s *session) send(statement string) {
 	fmt.Fprintf(s.input, "%s;\n\\if :ERROR\n\\echo error :SQLSTATE .\n\\else\n\\echo :ROW_COUNT row.\n\\endif\n", statement)
 }
 
-// result returns the values of the statement that was sent, followed by its number of rows or its error.
+// result returns the values of the statement that was sent, followed by its number of rows or its
+// error.
 func (s *session) result() string {
 	s.t.Helper()
 	text, err := s.output.ReadString('.')
@@ -110,7 +111,8 @@ func write(token int64, state string) string {
 	return fmt.Sprintf("EXECUTE write(%d, '%s')", token, state)
 }
 
-// holders returns the sessions of two holders. The first has written the state "a" with the older token.
+// holders returns the sessions of two holders. The first has written the state "a" with the older
+// token.
 func holders(t *testing.T, isolation string) (a, b *session) {
 	t.Helper()
 	a, b = connect(t), connect(t)

@@ -109,7 +109,8 @@ func TestChangesOfMachinesAndServicesEndHealthy(t *testing.T) {
 	c.awaitAlerts("WebAbsent")
 }
 
-// failDuringDrain checks that draining all servers is a warning, and that a failure of the only undrained one is an outage.
+// failDuringDrain checks that draining all servers is a warning, and that a failure of the only
+// undrained one is an outage.
 func (c *cluster) failDuringDrain() {
 	c.run("web-1", "selkie drain 'kernel update'")
 	c.run("web-2", "selkie drain --service web deploy")

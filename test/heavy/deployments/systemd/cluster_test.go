@@ -12,7 +12,8 @@ import (
 	"github.com/selkie-go/selkie/test/heavy/deployments/internal/recipe"
 )
 
-// A cluster is a site whose machines come and go. The sandbox knows a renamed machine by its first name.
+// A cluster is a site whose machines come and go. The sandbox knows a renamed machine by its first
+// name.
 type cluster struct {
 	site
 	machines []string
@@ -22,7 +23,8 @@ func newCluster(t *testing.T) *cluster {
 	c := &cluster{newProductionSite(t), slices.Clone(webMachines)}
 	// The page's intervals would add half a minute to every task. The rules stay as they are.
 	c.run("web-1", "sed -i 's/_interval: 15s/_interval: 2s/' /etc/prometheus/prometheus.yml; systemctl reload prometheus")
-	// A target that dies before its first scrape at the new interval would keep its old samples for five minutes.
+	// A target that dies before its first scrape at the new interval would keep its old samples for
+	// five minutes.
 	c.awaitText(query("count(count_over_time(selkie_build_info[10s]) >= 3)"), "3")
 	return c
 }
@@ -121,8 +123,8 @@ func (c *cluster) rules() (rules []rule) {
 	return rules
 }
 
-// awaitAlerts waits until exactly these alerts are active on fresh samples. A pending alert counts too, because it would
-// fire after the test has moved on.
+// awaitAlerts waits until exactly these alerts are active on fresh samples. A pending alert counts
+// too, because it would fire after the test has moved on.
 func (c *cluster) awaitAlerts(want ...string) {
 	c.t.Helper()
 	c.awaitText(query(fmt.Sprintf("min(timestamp(up)) > bool %d", time.Now().Unix()+1)), "1")

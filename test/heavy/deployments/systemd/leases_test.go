@@ -23,8 +23,9 @@ func (c container) wantOrder(unit, event, laterUnit, laterEvent string) {
 
 func (c container) lines() string { return c.run("cat /var/tmp/runs") }
 
-// install lets the container play three machines. On web-1, the units selkie and report are the shipped and the printed
-// one. web-2 runs a copy of the job's unit, which is called rival, and web-3 only votes.
+// install lets the container play three machines. On web-1, the units selkie and report are the
+// shipped and the printed one. web-2 runs a copy of the job's unit, which is called rival, and
+// web-3 only votes.
 func (c container) install() {
 	c.t.Helper()
 	const units = "/etc/systemd/system/"

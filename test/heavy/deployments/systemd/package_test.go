@@ -13,8 +13,8 @@ var (
 	startCommands = recipe.Section{Page: "docs/agent/install.md", Heading: "systemd"}.Block(2)
 )
 
-// installPackage installs 0.4.deb, old.deb or new.deb, and keeps an edited configuration file. The container has useradd,
-// but no record of its package.
+// installPackage installs 0.4.deb, old.deb or new.deb, and keeps an edited configuration file. The
+// container has useradd, but no record of its package.
 func (c container) installPackage(name string) {
 	c.t.Helper()
 	c.shell.Run(`cp "$SANDBOX"/packages/` + name + `.deb "$SANDBOX"/root/var/tmp/selkie.deb`)
@@ -49,7 +49,8 @@ const (
 	voterOfHost = `echo "voters = ['$(uname -n)']"`
 )
 
-// wantKeyAndData restarts the agent. Alone, it must have its maps and its Raft log, and then a member with the key must join it.
+// wantKeyAndData restarts the agent. Alone, it must have its maps and its Raft log, and then a
+// member with the key must join it.
 func (c container) wantKeyAndData() {
 	c.t.Helper()
 	c.run(`systemctl restart selkie
@@ -61,8 +62,8 @@ func (c container) wantKeyAndData() {
 		systemctl stop selkie-peer`)
 }
 
-// The package "old" is the latest release. Only the unit of 0.4 overrides key-file and data-dir, so the cases in which
-// those were never in use begin with that release.
+// The package "old" is the latest release. Only the unit of 0.4 overrides key-file and data-dir, so
+// the cases in which those were never in use begin with that release.
 func TestUpgradeAndRollbackKeepTheKeyAndTheData(t *testing.T) {
 	const ignored = "key-file = '/etc/selkie/unused.key'\ndata-dir = '/var/lib/selkie/unused'"
 	for _, v := range []struct {

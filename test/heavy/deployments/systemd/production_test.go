@@ -31,7 +31,8 @@ var (
 
 var webMachines = []string{"web-1", "web-2", "web-3"}
 
-// The machines have no SSH server, so this stands in for scp. It is the only command of the page that is not real.
+// The machines have no SSH server, so this stands in for scp. It is the only command of the page
+// that is not real.
 const fakeScp = `scp() {
 	local source=${*: -2:1} target=${*: -1}
 	local address=${target%:*}
@@ -117,7 +118,8 @@ func query(expression string) string {
 	return `curl -fsS localhost:9090/api/v1/query --data-urlencode 'query=` + expression + `' | grep -o '"[0-9]*"]' | tr -d '"]'`
 }
 
-// newProductionSite follows the page until three machines run the service and the job, and Prometheus watches them.
+// newProductionSite follows the page until three machines run the service and the job, and
+// Prometheus watches them.
 func newProductionSite(t *testing.T) site {
 	s := newSite(t)
 	for i, name := range webMachines {
@@ -128,7 +130,8 @@ func newProductionSite(t *testing.T) site {
 		s.follow(name, startStep.Block(0))
 	}
 	s.awaitOutput(startStep.Block(1))
-	// The first agent stays ready while it copies the members of a newcomer, but cannot vouch for the cluster then.
+	// The first agent stays ready while it copies the members of a newcomer, but cannot vouch for
+	// the cluster then.
 	s.awaitText(`selkie info -o json | sed -n '/"incomplete"/p'`, "")
 	s.run("web-1", "selkie access --members 3 --refuses-key none")
 

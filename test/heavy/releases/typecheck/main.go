@@ -1,5 +1,6 @@
-// Command typecheck checks the types of packages and their tests for another platform, without compiling anything.
-// That takes a fraction of the time of go vet. It is in this module because it needs the same library.
+// Command typecheck checks the types of packages and their tests for another platform, without
+// compiling anything. That takes a fraction of the time of go vet. It is in this module because it
+// needs the same library.
 //
 //	typecheck GOOS/GOARCH PACKAGE...
 package main

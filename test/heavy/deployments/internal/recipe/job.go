@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// HandoverLimit is the longest time from the end of a command that was stopped to the start of the next one.
+// HandoverLimit is the longest time from the end of a command that was stopped to the start of the
+// next one.
 const HandoverLimit = 2 * time.Second
 
-// Job returns a script to run under a lease. It pipes a line to the command sink when it starts and when it
-// ends. After SIGTERM it needs longer to end than a lease lasts without an agent.
+// Job returns a script to run under a lease. It pipes a line to the command sink when it starts and
+// when it ends. After SIGTERM it needs longer to end than a lease lasts without an agent.
 func Job(sink string) string {
 	return `#!/bin/sh
 say() { read -r now _ </proc/uptime; echo "$1 $PLACE $SELKIE_LEASE_TOKEN $now" | ` + sink + `; }
@@ -53,7 +54,8 @@ func Runs(t *testing.T, lines string) (runs []Run) {
 	return runs
 }
 
-// AwaitRuns waits until at least count runs have started and the last one still runs, and returns them.
+// AwaitRuns waits until at least count runs have started and the last one still runs, and returns
+// them.
 func AwaitRuns(t *testing.T, count int, lines func() string) (runs []Run) {
 	t.Helper()
 	Eventually(t, Patience, func() error {
@@ -66,7 +68,8 @@ func AwaitRuns(t *testing.T, count int, lines func() string) (runs []Run) {
 	return runs
 }
 
-// WantCleanHandovers checks that each run but the last had the time to end, and was succeeded at once.
+// WantCleanHandovers checks that each run but the last had the time to end, and was succeeded at
+// once.
 func WantCleanHandovers(t *testing.T, runs []Run) {
 	t.Helper()
 	for i, next := range runs[1:] {

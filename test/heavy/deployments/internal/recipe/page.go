@@ -63,7 +63,8 @@ func (b Block) Text(t *testing.T) string {
 	return blocks[b.Index][1]
 }
 
-// HeaderCommands returns the commands in the comments of a file: the lines that begin with "#" and a tab.
+// HeaderCommands returns the commands in the comments of a file: the lines that begin with "#" and
+// a tab.
 func HeaderCommands(t *testing.T, path string) (commands []string) {
 	t.Helper()
 	for line := range strings.Lines(Read(t, path)) {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Patience limits each script and each wait. It is generous, because many scenarios share one machine.
+// Patience limits each script and each wait. It is generous, because many scenarios share one
+// machine.
 const Patience = 5 * time.Minute
 
 const pollInterval = 500 * time.Millisecond
