@@ -130,6 +130,9 @@ func (r *rig) run(d time.Duration) {
 	}
 }
 
+// freeze lets time pass without waking the checker.
+func (r *rig) freeze(d time.Duration) { time.Sleep(d) }
+
 // want checks the states of the members, such as "a:alive b:doubted c:down". A member that has left
 // is "left" if it stays listed, and "forgotten" otherwise.
 func (r *rig) want(states string) {

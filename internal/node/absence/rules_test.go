@@ -32,7 +32,7 @@ func TestSuspensionIsNoticedByEitherClock(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRig(t, "a", func(r *rig) {
-				time.Sleep(c.paused)
+				r.freeze(c.paused)
 				r.wallAhead = c.stepped
 				r.Wake()
 				r.want(c.state)
