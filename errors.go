@@ -6,6 +6,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/storage"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // These are the errors of a [Node]. They may come wrapped, so compare them with [errors.Is].
@@ -25,9 +26,17 @@ var (
 	// ErrUnconfirmed means that other members have not confirmed some data of this node. It may
 	// still arrive while the node runs. [Node.Sync] and [Node.Leave] wrap it.
 	ErrUnconfirmed error
+
+	// ErrFull means that a queue is full, or that a limit on a number or rate is reached. It is
+	// [swim.ErrFull].
+	ErrFull = swim.ErrFull
+	// ErrTooBig means that a payload, value or name has too many bytes. It is [swim.ErrTooBig].
+	ErrTooBig = swim.ErrTooBig
+	// ErrLeft means that the node is leaving or has left. It is [swim.ErrLeft].
+	ErrLeft = swim.ErrLeft
 )
 
-// The parts of a node define the errors. They are assigned here so that the documentation shows no
+// The parts of a node define most of the errors. They are assigned here so that the documentation shows no
 // internal package. No variable of this package may therefore be initialised with them.
 func init() {
 	ErrClosed = loop.ErrClosed
