@@ -99,7 +99,7 @@ linters:
         linters: [staticcheck]
         text: 'SA1019: .*Endpoints is deprecated'
       # These errors begin with the name of a field of Config.
-      - path: ^internal/node/discovery/finder\.go
+      - path: ^internal/node/discovery/(finder|seeds)\.go
         linters: [staticcheck]
         text: ST1005
       # The bridge makes only valid inputs. What the core ignores of them is late or came twice.
