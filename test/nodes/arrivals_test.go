@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/swim"
 )
 
 var starts = flag.Int("starts", long.Pick(2, 6), "how many clusters TestMembersArriveWithTheirTags starts")
@@ -62,4 +63,26 @@ func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration, role s
 		}
 		assert.Equal(t, fmt.Sprint("the arrivals at node ", i), arrivals, size-1)
 	}
+}
+
+// Members that introduce themselves to a newcomer get a feed too, as a seed's caller does. The
+// newcomer has copied their tags from its seed, so they must not send them again.
+func TestOnlySeedsGetTagsWithoutAsking(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := nodetest.NewSimulatedLAN()
+		const size = 30
+		for i := range size {
+			nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), named(fmt.Sprint("cache-", i)))
+		}
+		time.Sleep(20 * time.Second)
+
+		// Nobody asks a member without a name and tags for them.
+		newcomer := nodetest.Start(t, network, parttest.Addr(size), nodetest.Seeds(parttest.Addr(1)))
+		time.Sleep(5 * time.Second)
+		assert.Equal(t, "the names that the newcomer knows", numNamed(newcomer), size)
+		if got := newcomer.Stats().Protocol.Received[swim.MessageState]; got > 2 {
+			t.Errorf("the newcomer got %d datagrams with tags, and needs at most those of its seed", got)
+		}
+	})
 }

@@ -84,6 +84,7 @@ func (d *Finder) endJoin(sources []*source) {
 			}
 		}
 	}
+	d.lastJoin = sources
 	d.dropSources(sources)
 	d.CheckSeeds()
 }

@@ -164,7 +164,7 @@ func (s *Store) Joined() {
 	}
 }
 
-// NoteFeed sends our metadata to a member that has answered our announce. Every seed that has
+// NoteFeed sends our metadata to a seed that has answered our announce. Every seed that has
 // learned of us in this way tells the cluster, and is then asked for our metadata.
 func (s *Store) NoteFeed(from swim.ID) {
 	switch own := s.names.Own(); {
