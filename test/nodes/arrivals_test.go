@@ -67,7 +67,7 @@ func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration, role s
 
 // Members that introduce themselves to a newcomer get a feed too, as a seed's caller does. The
 // newcomer has copied their tags from its seed, so they must not send them again.
-func TestOnlySeedsGetTagsWithoutAsking(t *testing.T) {
+func TestOnlyNewcomersSendTagsUnasked(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := nodetest.NewSimulatedLAN()

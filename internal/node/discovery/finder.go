@@ -32,7 +32,6 @@ type Finder struct {
 	requests *peer.Client
 
 	sources   []*source
-	lastJoin  []*source     // lastJoin has the sources of the latest call of Join that has ended.
 	answered  chan struct{} // closed when the first member was heard
 	heard     bool          // a member was heard
 	coreSeeds []swim.ID     // coreSeeds has the seeds that were last given to the core.

@@ -84,7 +84,6 @@ func (d *Finder) endJoin(sources []*source) {
 			}
 		}
 	}
-	d.lastJoin = sources
 	d.dropSources(sources)
 	d.CheckSeeds()
 }

@@ -62,13 +62,6 @@ func (d *Finder) lasting() []*source {
 	return slices.DeleteFunc(slices.Clone(d.sources), func(s *source) bool { return s.joining != nil })
 }
 
-// IsSeed reports whether a seed leads to a member. The seeds of the latest call of Join count too,
-// because it returns as soon as the first of them has answered.
-func (d *Finder) IsSeed(member swim.ID) bool {
-	leadsToMember := func(s *source) bool { return s.LeadsTo(member.Addr()) }
-	return slices.ContainsFunc(d.sources, leadsToMember) || slices.ContainsFunc(d.lastJoin, leadsToMember)
-}
-
 // HeardFrom notes that a packet came from an address, on a wire without messages. Only calls of
 // Join need it.
 func (d *Finder) HeardFrom(at swim.ID) {

@@ -37,8 +37,9 @@ type Store struct {
 
 	badServices uint64 // badServices counts the malformed service tags of other members.
 
-	seed       swim.ID // seed is the member that has let us in, until we ask it for its entries.
-	informed   swim.ID // informed is the latest member that got our metadata without asking.
+	seed       swim.ID      // seed is the member that has let us in, until we ask it for its entries.
+	informed   swim.ID      // informed is the latest member that got our metadata without asking.
+	newUntil   swim.Instant // Until then, this node counts as a newcomer.
 	pushesLeft int
 	fetching   bool // over a stream
 	hasCopied  bool // A copy of the metadata has begun.
@@ -157,6 +158,7 @@ func (s *Store) Joined() {
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
 			s.seed = other.ID
+			s.newUntil = s.loop.Clock().Add(newcomerTime)
 			s.pushesLeft = maxPushes
 			s.sendOwn(other.ID)
 			return
@@ -164,11 +166,15 @@ func (s *Store) Joined() {
 	}
 }
 
-// NoteFeed sends our metadata to a seed that has answered our announce. Every seed that has
-// learned of us in this way tells the cluster, and is then asked for our metadata.
+// newcomerTime is how long after joining a node assumes that the members it meets lack its metadata.
+const newcomerTime = time.Second
+
+// NoteFeed sends our metadata to a member that has answered our announce, if we have just joined.
+// Every member that has learned of us in this way tells the cluster, and is then asked for our
+// metadata. Later, the members that we meet are newcomers, which copy it from their seeds.
 func (s *Store) NoteFeed(from swim.ID) {
 	switch own := s.names.Own(); {
-	case from == s.informed:
+	case from == s.informed || s.loop.Clock() >= s.newUntil:
 	case len(own) > s.core.MaxPayload():
 		s.push(from, own)
 	default:

@@ -190,19 +190,6 @@ func (s *Source) Others() []*Contact {
 	return all
 }
 
-// LeadsTo reports whether the source has an address, or one at which the member with that address
-// has answered.
-func (s *Source) LeadsTo(at swim.Addr) bool {
-	for _, h := range s.Hosts {
-		for _, c := range h.Contacts {
-			if c.ID.Addr() == at || c.Member.Addr() == at {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // Sample returns a random subset of limited size. The same elements give the same subset.
 func Sample[T comparable](all []T, most int) []T {
 	if len(all) <= most {
