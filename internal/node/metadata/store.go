@@ -166,8 +166,9 @@ func (s *Store) Joined() {
 	}
 }
 
-// newcomerTime is how long after joining a node assumes that the members it meets lack its metadata.
-const newcomerTime = time.Second
+// newcomerTime is how long after joining a node assumes that the members it meets lack its
+// metadata. Members that start together take a few seconds to meet each other.
+const newcomerTime = 5 * time.Second
 
 // NoteFeed sends our metadata to a member that has answered our announce, if we have just joined.
 // Every member that has learned of us in this way tells the cluster, and is then asked for our
