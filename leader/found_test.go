@@ -95,10 +95,19 @@ func TestListedVotersThatReturnEmptyAndCutOffFindNoSecondGroup(t *testing.T) {
 		}
 		for _, m := range w.members[:3] {
 			m.side.Store(1)
+		}
+		// A datagram that is on its way would tell a voter of the other side. The voter would then
+		// wait for that side's maps, and never found a group (rule J4 of joining).
+		time.Sleep(time.Second)
+		for _, m := range w.members[:3] {
 			m.start()
 		}
 		time.Sleep(50 * time.Second)
-		assert.Equal(t, "the side of the holder", w.judge.holder("job").member.side.Load(), 1)
+		holder := w.judge.holder("job")
+		if holder == nil {
+			t.Fatalf("nobody holds the lease%s", w.describe())
+		}
+		assert.Equal(t, "the side of the holder", holder.member.side.Load(), 1)
 	})
 }
 
