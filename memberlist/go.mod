@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/selkie-go/selkie v0.0.0
+	github.com/selkie-go/selkie v0.0.0-00010101000000-000000000000
 )
 
 require github.com/armon/go-metrics v0.4.1
@@ -16,4 +16,5 @@ require (
 )
 
 // Until the first version is published, the module is built from this tree.
+// The required version is lower than any commit, so that users can get both modules from one commit.
 replace github.com/selkie-go/selkie => ..

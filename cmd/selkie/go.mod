@@ -9,9 +9,9 @@ require (
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model v0.6.3
 	github.com/rogpeppe/go-internal v1.16.0
-	github.com/selkie-go/selkie v0.0.0
-	github.com/selkie-go/selkie/leader v0.0.0
-	github.com/selkie-go/selkie/prom v0.0.0
+	github.com/selkie-go/selkie v0.0.0-00010101000000-000000000000
+	github.com/selkie-go/selkie/leader v0.0.0-00010101000000-000000000000
+	github.com/selkie-go/selkie/prom v0.0.0-00010101000000-000000000000
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
 	go.yaml.in/yaml/v3 v3.0.6
@@ -39,6 +39,7 @@ require (
 )
 
 // Until the first version is published, the command is built from this tree.
+// The required versions are lower than any commit, so that users can get all modules from one commit.
 replace github.com/selkie-go/selkie => ../..
 
 replace github.com/selkie-go/selkie/leader => ../../leader
