@@ -73,8 +73,7 @@ func MapPath(name string) string {
 func CheckText(texts ...string) error {
 	for _, text := range texts {
 		if !utf8.ValidString(text) {
-			// TODO: This message is outdated for map keys, which the API carries as key_bytes.
-			return uncarried(fmt.Sprintf("%s is not UTF-8, which the API cannot carry", escape.InQuotes(text)))
+			return uncarried(fmt.Sprintf("%s is not UTF-8, which a JSON string must be", escape.InQuotes(text)))
 		}
 	}
 	return nil
