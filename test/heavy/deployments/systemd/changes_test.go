@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,16 +49,55 @@ func (c *cluster) install(machine string) {
 func (c *cluster) add(machine string) {
 	c.t.Helper()
 	c.install(machine)
-	c.run("web-1", c.about(machine, addMachine.Block(1)))
+	c.scrape(append(c.targets, addressOf(machine)+":7947"))
+}
+
+// configure edits the agent's file on some machines, as a reader does with settings from the page.
+func (c *cluster) configure(settings string, machines ...string) {
+	c.t.Helper()
+	var script strings.Builder
+	for line := range strings.Lines(settings) {
+		name, _, _ := strings.Cut(line, " = ")
+		fmt.Fprintf(&script, "grep -q '^%s = ' /etc/selkie/agent.toml\n", name)
+		fmt.Fprintf(&script, "sed -i '/^%s = /c %s' /etc/selkie/agent.toml\n", name, strings.TrimSpace(line))
+	}
+	for _, machine := range machines {
+		c.run(machine, script.String())
+	}
+}
+
+// quoted returns a list of strings in the form that TOML and YAML share.
+func quoted(list []string) string {
+	return `["` + strings.Join(list, `", "`) + `"]`
+}
+
+// scrape gives Prometheus other targets.
+func (c *cluster) scrape(targets []string) {
+	c.t.Helper()
+	c.targets = targets
+	c.run("web-1", "sed -i 's/targets: .*/targets: "+quoted(targets)+"/' /etc/prometheus/prometheus.yml")
+	c.run("web-1", "systemctl reload prometheus")
+}
+
+// wantLine fails the test unless a file on web-1 has the line that a block of the page shows.
+func (c *cluster) wantLine(file string, block recipe.Block) {
+	c.t.Helper()
+	want := block.Text(c.t)
+	if got := c.run("web-1", "cat "+file); !strings.Contains(got, want) {
+		c.t.Fatalf("%s lacks the line %q:\n%s", file, want, got)
+	}
 }
 
 // unlist takes a machine out of the seeds and the targets of Prometheus.
 func (c *cluster) unlist(machine string) {
 	c.t.Helper()
+	address := addressOf(machine)
+	c.seeds = slices.DeleteFunc(c.seeds, func(seed string) bool { return seed == address })
 	for _, name := range c.machines {
-		c.run(name, c.about(machine, removeMachine.Block(2)))
+		c.configure("join = "+quoted(c.seeds), name)
+		c.run(name, "selkie reload")
 	}
-	c.run("web-1", c.about(machine, removeMachine.Block(3)))
+	c.scrape(slices.DeleteFunc(c.targets, func(target string) bool { return target == address+":7947" }))
 }
 
 func (c *cluster) removeDead(machine string) {
@@ -77,6 +117,7 @@ func TestChangesOfMachinesAndServicesEndHealthy(t *testing.T) {
 	c := newCluster(t)
 
 	c.add("web-4")
+	c.wantLine("/etc/prometheus/prometheus.yml", addMachine.Block(1))
 	c.finish("add a machine", firstVoters)
 	c.awaitServers("web-1 web-2 web-3 web-4")
 
@@ -87,6 +128,8 @@ func TestChangesOfMachinesAndServicesEndHealthy(t *testing.T) {
 	c.follow("web-4", removeMachine.Block(0))
 	c.cutPower("web-4")
 	c.unlist("web-4")
+	c.wantLine("/etc/selkie/agent.toml", removeMachine.Block(2))
+	c.wantLine("/etc/prometheus/prometheus.yml", removeMachine.Block(3))
 	c.finish("remove a living machine", firstVoters)
 
 	c.add("web-4")
@@ -100,7 +143,11 @@ func TestChangesOfMachinesAndServicesEndHealthy(t *testing.T) {
 
 	c.run("web-1", "cp /etc/prometheus/expect-web.yml .")
 	c.follow("web-1", retireService.Block(0))
-	c.followEverywhere(retireService.Block(1))
+	for _, name := range c.machines {
+		c.follow(name, retireService.Block(1))
+		c.configure(retireService.Block(2).Text(t), name)
+		c.follow(name, retireService.Block(3))
+	}
 	c.finish("retire a service", firstVoters)
 
 	t.Log("only the production page's own rule misses a service that has ended cleanly")
@@ -134,19 +181,22 @@ func TestChangesOfVotersEndHealthy(t *testing.T) {
 
 	c.add("web-4")
 	c.add("web-5")
-	c.followEverywhere(addVoters.Block(0))
+	c.configure(addVoters.Block(0).Text(t), c.machines...)
 	c.followEverywhere(restartAgent)
 	c.finish("add voters", "web-1 web-2 web-3 web-4 web-5")
 
-	c.followOn(removeVoters.Block(0), "web-4", "web-5", "web-1", "web-2", "web-3")
+	for _, name := range []string{"web-4", "web-5", "web-1", "web-2", "web-3"} {
+		c.configure(removeVoters.Block(0).Text(t), name)
+		c.follow(name, removeVoters.Block(1))
+	}
 	c.finish("remove voters", firstVoters)
 
-	c.followEverywhere(replaceVoter.Block(0))
+	c.configure(replaceVoter.Block(0).Text(t), c.machines...)
 	c.followOn(restartAgent, "web-1", "web-2", "web-4", "web-5")
 	c.follow("web-3", replaceVoter.Block(1))
 	c.finish("replace a voter", "web-1 web-2 web-4")
 
-	c.followEverywhere(renameVoter.Block(0))
+	c.configure(renameVoter.Block(0).Text(t), c.machines...)
 	c.followOn(restartAgent, "web-1", "web-2", "web-3", "web-5")
 	c.follow("web-4", renameMachine.Block(0))
 	c.finish("rename a voter", "app-4 web-1 web-2")
@@ -163,7 +213,7 @@ func (c *cluster) goOnWithout(voters ...string) {
 	for _, name := range voters {
 		c.removeDead(name)
 	}
-	c.followEverywhere(loseVoters.Block(0))
+	c.configure(loseVoters.Block(0).Text(c.t), c.machines...)
 	c.followEverywhere(restartAgent)
 	c.follow("web-1", loseVoters.Block(1))
 }
@@ -180,7 +230,7 @@ func TestChangesAfterALostMajorityEndHealthy(t *testing.T) {
 
 	c.add("web-2")
 	c.add("web-3")
-	c.run("web-1", strings.Replace(addVoters.Block(0).Text(t), `, "web-4", "web-5"`, "", 1))
+	c.configure(strings.Replace(addVoters.Block(0).Text(t), `, "web-4", "web-5"`, "", 1), "web-1")
 	c.followEverywhere(restartAgent)
 	c.finish("return to three voters", firstVoters)
 

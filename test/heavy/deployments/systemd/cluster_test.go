@@ -17,10 +17,16 @@ import (
 type cluster struct {
 	site
 	machines []string
+	seeds    []string // seeds has the addresses in the setting join.
+	targets  []string // targets has the addresses that Prometheus scrapes.
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := &cluster{newProductionSite(t), slices.Clone(webMachines)}
+	c := &cluster{site: newProductionSite(t), machines: slices.Clone(webMachines)}
+	for _, name := range webMachines {
+		c.seeds = append(c.seeds, addressOf(name))
+		c.targets = append(c.targets, addressOf(name)+":7947")
+	}
 	// The page's intervals would add half a minute to every task. The rules stay as they are.
 	c.run("web-1", "sed -i 's/_interval: 15s/_interval: 2s/' /etc/prometheus/prometheus.yml; systemctl reload prometheus")
 	// A target that dies before its first scrape at the new interval would keep its old samples for
