@@ -6,7 +6,7 @@
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /out/usr/bin/selkie ./cmd/selkie
+RUN VERSION=$(deploy/package/version) && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X github.com/selkie-go/selkie.packageVersion=v$VERSION" -o /out/usr/bin/selkie ./cmd/selkie
 # The directories for the agent's socket and state. Another user has its socket below /run/user, and
 # may use /var/lib/selkie through group 0, which 'docker run --user UID' and OpenShift give it.
 RUN mkdir -p /out/run/selkie /out/run/user /out/var/lib/selkie && chown 65532:65532 /out/run/selkie && chown 65532:0 /out/var/lib/selkie && chmod 0700 /out/run/selkie && chmod 1777 /out/run/user && chmod 0770 /out/var/lib/selkie

@@ -23,3 +23,16 @@ func TestPublishedModulesCanBeTakenFromACommit(t *testing.T) {
 		}
 	}
 }
+
+func TestPackagesAndImageTakeTheirVersionFromOneScript(t *testing.T) {
+	for _, file := range []string{"deploy/package/build", "deploy/Dockerfile"} {
+		for _, want := range []string{
+			"VERSION=$(deploy/package/version)",
+			"-X github.com/selkie-go/selkie.packageVersion=v$VERSION",
+		} {
+			if !strings.Contains(string(read(t, file)), want) {
+				t.Errorf("%s lacks %s", file, want)
+			}
+		}
+	}
+}
