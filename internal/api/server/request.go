@@ -80,6 +80,7 @@ func parametersOf(r *http.Request) iter.Seq2[string, string] {
 // inputChecks validate the input of the routes that do not use [ReadBody], including the agent's
 // routes.
 var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
+	"GET /api/v1/maps":             withParameters("complete"),
 	"GET /api/v1/maps/{map}":       withParameters("key", "watch", "complete"),
 	"GET /api/v1/services":         withServiceParameters,
 	"GET /api/v1/services/{name}":  withServiceParameters,
@@ -167,6 +168,10 @@ var otherNames = map[string][]string{
 // mayMean reports whether an unknown parameter may be meant for a known one. A typo seldom changes
 // the first letter.
 func mayMean(unknown, known string) bool {
+	if known == "complete" {
+		// Clients of releases before 0.7 may send other names that begin with c, such as cb.
+		return strings.HasPrefix(unknown, "compl")
+	}
 	return strings.HasPrefix(unknown, known[:1]) || slices.Contains(otherNames[known], unknown)
 }
 
