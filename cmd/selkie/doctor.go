@@ -26,7 +26,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		SuggestFor: []string{"check", "diagnose", "troubleshoot"},
 		Short:      "Check an agent and its cluster, and suggest fixes",
 		Long: `Check an agent and its cluster, and print each finding with a suggested fix.
-The first line is the headline of 'selkie top'. The other checks can find more than it knows.
+The first line is the headline of 'selkie top'. The other checks can find problems that it misses.
 
 Every active member tests UDP to all others, and TCP and a full-size packet to at most 6.
 The command compares their problems, clocks, keys, CAs, revocations and versions, and lists

@@ -35,9 +35,9 @@ const settingsTopic = `Every setting of 'selkie agent' is a flag, and can also b
 Flags override environment variables, which override the file. The agent warns of each
 setting that is overridden.
 
-SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK, SELKIE_CHECK_OPTION and
-SELKIE_VOTERS take comma-separated values. In the file, join, service, check, check-option,
-voters and on-event are lists, and tags are a table, [tags].`
+SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK, SELKIE_CHECK_OPTION, SELKIE_TLS_PEER
+and SELKIE_VOTERS take comma-separated values. In the file, join, service, check,
+check-option, tls-peer, voters and on-event are lists, and tags are a table, [tags].`
 
 const seedsTopic = `A seed is a member through which an agent joins the cluster. The agent contacts its seeds
 until one answers, and every few minutes after that. --join can be repeated, and takes:
@@ -102,7 +102,7 @@ const exitCodesTopic = `Exit codes:
     3  nothing matched
     4  no agent can be reached
     5  some members failed
-   69  lead gave up, and nobody can say who holds the lease
+   69  lead gave up, and the holder of the lease is unknown
    73  lead gave up, because another holder has the lease
    75  lead has lost its lease
   126  lead cannot run the command

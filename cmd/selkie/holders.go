@@ -26,7 +26,7 @@ func (a *app) leaderEvictCommand() *cobra.Command {
 		Short:      "Take a lease from its holder",
 		Long: `Take a lease from its holder, so that a waiting contender gets it. The voters refuse the
 holder's renewals, and the lease ends when the holder has stopped or its TTL has run out.
-So two holders never run at once. The evicted holder may stand for the lease again.
+So two holders never run at once. The evicted holder may compete for the lease again.
 
 The command returns when the lease has ended. It exits with 3 if the lease was free.`,
 		Example: "  selkie leader evict report",

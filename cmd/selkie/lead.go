@@ -45,11 +45,11 @@ With --service, a drain of the agent or the service moves the lease to a waiting
 command gets SIGTERM, and keeps the lease while it shuts down. It is evicted after 90 seconds.
 
 To run a cron job on one of several machines, give each the same line with --try, and a --hold
-that is longer than their clocks differ and shorter than the job's interval.
+that is longer than the difference between their clocks and shorter than the job's interval.
 
 The exit code is that of the command, or 128 plus the number of the signal that killed it.
 It is 75 if the lease was lost, and 126 or 127 if the command cannot be run or found. With
---try or --timeout, it is 73 if another holder has the lease, and 69 if nobody can say.`,
+--try or --timeout, it is 73 if another holder has the lease, and 69 if the holder is unknown.`,
 		Example: "  selkie lead scheduler -- ./scheduler --verbose\n  selkie lead db/migrate -- sh -c './migrate --token $SELKIE_LEASE_TOKEN'" +
 			"\n  selkie lead backup --try --hold 5m --quiet -- ./backup\n  selkie lead primary --service primary=8080 -- ./server",
 		RunE: func(c *cobra.Command, args []string) error {

@@ -28,8 +28,8 @@ member does not answer this agent's pings while another endpoint does, or if sev
 members suspect it. LABEL.NAME lists only the instances with a label, or in that zone.
 
 Stale endpoints are listed too: those of a restarting agent, and the last known ones of a
-service if this agent may be cut off. The exit code is 3 if there are neither, even with
---all, and 1 if the agent has not joined its cluster and cannot know.
+service if this agent may be cut off. The exit code is 3 if there is no usable or stale
+endpoint, even with --all, and 1 if the agent has not joined its cluster and cannot know.
 
 --watch prints the whole list again whenever it changes: as one line of JSON, or as a table
 that ends with an empty line. It outlasts a restart of the agent, and prints nothing while
