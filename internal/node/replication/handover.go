@@ -214,6 +214,7 @@ func (m *Maps) HandOver(ctx context.Context) error {
 			m.drain(ctx)
 			return unconfirmedValues(m.unconfirmed.byMap(everything), err)
 		case isAlone && s.safe < s.last && members.anyDown():
+			// TODO: This message and three like it in this package say "1 writes" or "1 broadcasts".
 			return fmt.Errorf("%d writes have reached nobody who stays: the other members are down", s.last-s.safe)
 		case isAlone && len(m.unconfirmed.keys(s.last)) > 0 && members.anyDown():
 			return errors.New("merged values have reached nobody who stays: the other members are down")
