@@ -8,12 +8,12 @@ import (
 )
 
 // Version returns the version of selkie in this program, such as "v0.5.0". It is "(devel)" if
-// selkie was built from a directory, except as a deb or rpm. In selkie's own commands the revision
-// follows, if the build knows it.
+// selkie was built from a directory, except as a deb, an rpm or an image. In selkie's own commands
+// the revision follows, if the build knows it.
 func Version() string { return version() }
 
-// packageVersion is set by deploy/package/build, because Go knows no release for a build from a
-// directory.
+// packageVersion is set by deploy/package/build and deploy/Dockerfile, because Go knows no release
+// for a build from a directory.
 var packageVersion string
 
 var version = sync.OnceValue(func() string {
