@@ -87,6 +87,7 @@ type Episode struct {
 	From        time.Time `json:"from"`
 	Down        time.Time `json:"down,omitzero"`
 	End         time.Time `json:"end,omitzero"`
+	Removed     time.Time `json:"-"`                         // At this time a member that was down was listed as left.
 	Next        uint64    `json:"next_generation,omitempty"` // at the end
 	Left        bool      `json:"left,omitempty"`
 	Gap         bool      `json:"gap,omitempty"` // this agent restarted before the end
@@ -110,6 +111,9 @@ func (e Episode) endsWith(m Member) bool {
 // update applies a record of the member that is not alive.
 func (e *Episode) update(now time.Time, m Member) {
 	e.Incarnation = max(e.Incarnation, m.Incarnation)
+	if m.State == left && e.declared() && !e.Left {
+		e.Removed = now
+	}
 	e.Left = e.Left || m.State == left
 	if m.Cause != nil && !e.declared() {
 		e.add(*m.Cause)

@@ -14,6 +14,7 @@ type savedEpisode struct {
 	From        time.Time  `json:"from"`
 	Down        time.Time  `json:"down,omitzero"`
 	End         time.Time  `json:"end,omitzero"`
+	Removed     time.Time  `json:"removed,omitzero"`
 	Next        uint64     `json:"next_generation,omitempty"`
 	Left        bool       `json:"left,omitempty"`
 	Gap         bool       `json:"gap,omitempty"`
@@ -33,7 +34,7 @@ type savedProbe struct {
 func saveEpisode(e Episode) savedEpisode {
 	return savedEpisode{
 		Name: e.Name, Generation: e.Generation, Incarnation: e.Incarnation,
-		From: e.From, Down: e.Down, End: e.End, Next: e.Next, Left: e.Left, Gap: e.Gap,
+		From: e.From, Down: e.Down, End: e.End, Removed: e.Removed, Next: e.Next, Left: e.Left, Gap: e.Gap,
 		Proof: e.Proof, Accusers: e.Accusers, LastHeard: e.LastHeard, Probe: savedProbe(e.Probe),
 	}
 }
@@ -41,7 +42,7 @@ func saveEpisode(e Episode) savedEpisode {
 func (s savedEpisode) episode() Episode {
 	return Episode{
 		Name: s.Name, Generation: s.Generation, Incarnation: s.Incarnation,
-		From: s.From, Down: s.Down, End: s.End, Next: s.Next, Left: s.Left, Gap: s.Gap,
+		From: s.From, Down: s.Down, End: s.End, Removed: s.Removed, Next: s.Next, Left: s.Left, Gap: s.Gap,
 		Cause: Cause{Proof: s.Proof, Accusers: s.Accusers, LastHeard: s.LastHeard, Probe: Probe(s.Probe)},
 	}
 }

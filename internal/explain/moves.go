@@ -86,8 +86,11 @@ func (s *Scene) judgeAt(addr string, e Episode) Judgement {
 	return Judgement{moved, fmt.Sprintf("It was declared down at %s, and came back under its name at %s.", addr, to)}
 }
 
-// endAt returns the end of an episode of the member at an address. A move ends it too.
+// endAt returns the end of an episode of the member at an address. A removal or a move ends it too.
 func (s *Scene) endAt(addr string, e Episode) time.Time {
+	if e.Left && e.declared() {
+		return cmp.Or(e.Removed, e.Down) // The files of release 0.6 lack the time of a removal.
+	}
 	to := s.byAddr[addr].MovedTo
 	if to == "" || !e.open() {
 		return e.End

@@ -72,3 +72,23 @@ func TestAFlappingEndpointDoesNotDisplaceALastingDrain(t *testing.T) {
 		"service shop: recovered (m1: timeout), 64 marks", "drain m3: drained (no reason was given), 1 marks",
 	})
 }
+
+func TestRemovalEndsTheMarkOfAFailure(t *testing.T) {
+	h, removed := new(History), record(1, left, born)
+	h.Note(noon, record(1, down, born), 0)
+	h.Note(noon.Add(time.Minute), removed, 0)
+	lasted := func(members ...Member) time.Duration {
+		mark := h.Scene(noon.Add(time.Hour), append(cluster(1), members...)).Overview(Agent{}).Lanes[0].Marks[0]
+		return mark.End.Sub(mark.Down)
+	}
+	assert.Equal(t, "after the removal", lasted(removed), time.Minute)
+
+	h = restarted(t, h)
+	assert.Equal(t, "after a restart of this agent", lasted(), time.Minute)
+	h.Note(noon.Add(2*time.Minute), removed, 0)
+	assert.Equal(t, "after the same news again", lasted(removed), time.Minute)
+
+	back := record(1, alive, 2*born)
+	h.Note(noon.Add(3*time.Minute), back, 0)
+	assert.Equal(t, "after its return", lasted(back), time.Minute)
+}

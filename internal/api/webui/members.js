@@ -62,9 +62,9 @@ function cell(m, named, ...classes) {
 }
 
 function group(name, members, draw) {
-  const here = members.filter((m) => !m.moved_to), alive = here.filter((m) => m.state === "alive").length;
+  const here = members.filter((m) => !m.moved_to && m.state !== "left"), alive = here.filter((m) => m.state === "alive").length;
   return h("section", { class: here.some((m) => m.state === "down") ? "hurt" : "" },
-    h("h3", {}, name, h("span", {}, `${alive} of ${here.length} alive`)), h("div", { class: "cells" }, members.map(draw)));
+    h("h3", {}, name, here.length > 0 && h("span", {}, `${alive} of ${here.length} alive`)), h("div", { class: "cells" }, members.map(draw)));
 }
 
 function drawChosen() {
