@@ -12,8 +12,16 @@ const choices = {}; // the tags that the user chose for "group" and "colour"
 const stateOf = (m) => (m.moved_to ? "moved" : m.state);
 const tagsOf = (m) => Object.entries(m.tags ?? {});
 const offersOf = (m) => m.services ?? [];
-const marksOf = (m) => [m.drained && "drained", offersOf(m).some((o) => o.fails) && "failing"].filter(Boolean);
+const marksOf = (m) => [m.drained && "drained", offersOf(m).some((o) => o.fails) && "failing", warningOf(m)].filter(Boolean);
 const tagOf = (m, key) => (Object.hasOwn(m.tags ?? {}, key) ? m.tags[key] : key && `no ${key}`);
+
+// warningOf returns a word for a member that gets no calls from this agent, or gets them although
+// it does not answer.
+function warningOf(m) {
+  if (m.state === "down") return false;
+  if (offersOf(m).some((o) => o.avoided)) return "avoided";
+  return offersOf(m).some((o) => o.silent) && "unreachable";
+}
 
 function drawChoices() {
   const keys = [...new Set(overview.members.flatMap((m) => Object.keys(m.tags ?? {})))].sort().slice(0, 64);
@@ -58,7 +66,7 @@ function cell(m, named, ...classes) {
   return h("button", {
     class: classes.filter(Boolean).join(" "), title: label, "aria-label": label,
     "data-addr": m.addr, tabindex: m.addr === cursor ? 0 : -1,
-  }, named && m.name);
+  }, named && [m.name, warningOf(m) && h("small", {}, warningOf(m))]);
 }
 
 function group(name, members, draw) {
