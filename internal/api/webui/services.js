@@ -16,7 +16,9 @@ export function drawServices(overview) {
   const { services = [], drains = [], more_services: omitted } = overview; // 'selkie see' may show an older agent
   $("work").hidden = !services.length && !drains.length && !service;
   const [some, more] = firstOf("services", services, 12, omitted);
-  put("services", some.map((x) => share(x, link("services", x.name))));
+  const offers = overview.members.filter((m) => !m.moved_to).flatMap((m) => m.services ?? []);
+  const drained = Map.groupBy(offers.filter((o) => o.drained), (o) => o.name);
+  put("services", some.map((x) => share(x, link("services", x.name), drained.get(x.name)?.length)));
   put("moreservices", more);
   put("drains", drains.map((text) => h("li", {}, text)));
   $("service").hidden = !service;
@@ -25,10 +27,19 @@ export function drawServices(overview) {
 
 const tones = { "not usable": "bad", avoided: "warn", kept: "warn" };
 
+// intended matches the reasons of a drain and of a standby, which package servicetag defines.
+const intended = /^(drained|standby)(?:$|: (.*))/s;
+
+// withIntent makes a drain or a standby the state of an endpoint, because neither is a failure.
+function withIntent(e) {
+  const match = e.state !== "kept" && intended.exec(e.reason ?? "");
+  return match ? { ...e, state: match[1], reason: match[2] } : e;
+}
+
 function endpointsOf({ endpoints, more: omitted, error }) {
   if (error) return quiet(`They are unknown: ${error}`);
   if (!endpoints.length) return quiet("No member offers this service.");
-  const [some, more] = firstOf("endpoints", endpoints, 20, omitted);
+  const [some, more] = firstOf("endpoints", endpoints.map(withIntent), 20, omitted);
   const address = (e) => e.labels ? `${e.addr} (${e.labels.replaceAll(",", ", ")})` : e.addr;
   const status = (e) => [h("b", { class: tones[e.state] ?? "" }, e.state), e.reason && `: ${e.reason}`, e.output && h("pre", {}, e.output)];
   return [

@@ -54,3 +54,32 @@ func TestPageSaysThatAMemberIsAvoided(t *testing.T) {
 	b.has(tile("walled")+".innerText", "walled\nunreachable")
 	b.fits("unreachable")
 }
+
+func TestPageDoesNotShowADrainAsAFailure(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.start("well", "--service", "web=8001")
+	c.start("resting", "--service", "web=8002", "--service", "db=5432")
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	b.says("services", "2 of 2")
+	c.prints("is drained", "drain", "--admin", "unix://"+c.path("resting.sock"), "<b>kernel</b> update")
+	eval[bool](b, `location.hash = "#/services/web", true`)
+	b.says("endpoints", "drained: <b>kernel</b> update")
+	b.says("services", "0 of 1")
+	b.fits("drained")
+	const alarms = `[...document.querySelectorAll("#work :is(.bad, .none, .part:not([width='0%']), #endpoints > .quiet)")]`
+	assert.Equal(t, "signs of a failure", eval[string](b, alarms+".map((e) => e.outerHTML).join()"), "")
+
+	c.agents["well"].Kill()
+	b.has(`document.querySelector("#endpoints .bad")?.innerText`, "not usable")
+	b.has(`[...document.querySelectorAll("#services .none")].map((e) => e.innerText)`, "web")
+}
+
+func TestPageDoesNotShowAStandbyAsAFailure(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.start("primary", "--service", "db=5432")
+	c.start("replica", "--service", "db=5433", "--check", "db=exec=exit 3", "--check-option", "db.standby=true")
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	eval[bool](b, `location.hash = "#/services/db", true`)
+	b.says("endpoints", "standby: exit status 3")
+	assert.Equal(t, "red words", eval[int](b, `document.querySelectorAll("#endpoints .bad").length`), 0)
+}
