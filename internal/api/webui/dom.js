@@ -40,6 +40,16 @@ const create = (child) => (child.tag ? patch(document.createElementNS(child.spac
 export const quiet = (text) => h("p", { class: "quiet" }, text);
 export const count = (n, noun) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 
+// shortVersion abbreviates the commit at the end of "selkie VERSION COMMIT", or drops it if the
+// version names it already, as that of a package or a pseudo-version does.
+export function shortVersion(text) {
+  const match = /^(selkie \S+) ([0-9a-f]{7})[0-9a-f]*(\+changes)?$/.exec(text);
+  if (!match) return text;
+  const [, version, commit, changes = ""] = match;
+  if (!version.includes(commit)) return `${version} ${commit}${changes}`;
+  return version.endsWith("+dirty") ? version : version + changes;
+}
+
 // tones has the class for each word of the agent that deserves a colour.
 export const tones = { down: "bad", outage: "bad", expired: "warn", failing: "warn", suspect: "warn", wrong: "wrong", flaps: "wrong" };
 

@@ -1,6 +1,6 @@
 // This file draws the members, and the history of the one in the URL.
 
-import { $, buttonOf, byText, facts, h, put, quiet, tones } from "./dom.js";
+import { $, buttonOf, byText, facts, h, put, quiet, shortVersion, tones } from "./dom.js";
 import { ask } from "./agent.js";
 import { chosen, go, link } from "./route.js";
 
@@ -82,7 +82,8 @@ function drawChosen() {
   const m = overview.members.find((m) => m.addr === why.addr) ?? {};
   const offers = offersOf(m).map((o) => [["service ", link("services", o.name)], `${o.addr}, ${o.unusable ? `${o.avoided ? "avoided" : o.silent ? "kept" : "not usable"}: ${o.unusable}` : "usable"}`]);
   const leases = (overview.leases?.holders ?? []).filter((x) => x.member_addr === m.addr).map((x) => [`lease ${x.lease}`, x.held ? `held for ${x.held}` : "held"]);
-  put("story", h("h3", {}, why.text), m.drained && h("p", {}, `It is ${m.drained}`), facts([...(m.version ? [["selkie", m.version]] : []), ...offers, ...leases, ...tagsOf(m)]),
+  const version = m.version && h("p", { class: "version" }, shortVersion(`selkie ${m.version}`));
+  put("story", h("h3", {}, why.text), m.drained && h("p", {}, `It is ${m.drained}`), version, facts([...offers, ...leases, ...tagsOf(m)]),
     why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));
 }
 

@@ -1,6 +1,6 @@
 // This file reads the overview of the agent, and draws its headline. The sentences come from the Go package explain.
 
-import { $, facts, h, put, share, toggle } from "./dom.js";
+import { $, facts, h, put, share, shortVersion, toggle } from "./dom.js";
 import { call, every, takeToken } from "./agent.js";
 import { go } from "./route.js";
 import { drawMembers, readMember } from "./members.js";
@@ -48,7 +48,7 @@ function draw() {
   drawLeases(overview);
   drawMaps();
   drawTimeline(overview);
-  put("versions", overview.rollout.map((x) => share(x)));
+  put("versions", overview.rollout.map((x) => share(x, shortVersion(x.name))));
   put("vitals", facts(overview.vitals));
   document.body.getBoundingClientRect(); // the measure includes the layout
   performance.clearMeasures("draw");

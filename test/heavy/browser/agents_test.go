@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,10 +16,10 @@ import (
 )
 
 // build builds a command of the workspace, and returns its path.
-func build(t *testing.T, dir string) string {
+func build(t *testing.T, dir string, flags ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), filepath.Base(dir))
-	c := exec.Command("go", "build", "-o", path, dir)
+	c := exec.Command("go", slices.Concat([]string{"build", "-o", path}, flags, []string{dir})...)
 	c.Dir, c.Env = "../../..", append(os.Environ(), "GOWORK=")
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
