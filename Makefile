@@ -30,7 +30,7 @@ real: ## Test clusters of real processes, which a busy machine can fail: run not
 .PHONY: browser verdicts screenshots
 # Test the page in chromium, with real agents and 1,000 simulated members.
 browser:
-	cd test/heavy/browser && GOWORK=off go test -count=1 -v -run Page
+	cd test/heavy/browser && GOWORK=off go test -count=1 -timeout 20m -v -run Page
 
 # Kill and pause real agents 50 times each, and check what 'selkie why' says.
 verdicts:

@@ -149,7 +149,8 @@ func groupRows(o explain.Overview) (rows [][]string) {
 		for i, sign := range []string{"●", "?", "✗", "○"} {
 			signs.WriteString(strings.Repeat(sign, (counts[[2]string{group, states[i]}]+each-1)/each))
 		}
-		rows = append(rows, []string{group, signs.String(), fmt.Sprintf("%d/%d", counts[[2]string{group, "alive"}], sizes[group]), ""})
+		expected := sizes[group] - counts[[2]string{group, "left"}]
+		rows = append(rows, []string{group, signs.String(), fmt.Sprintf("%d/%d", counts[[2]string{group, "alive"}], expected), ""})
 	}
 	return rows
 }

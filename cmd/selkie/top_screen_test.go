@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -68,4 +69,11 @@ func TestTopShowsAllOfASmallClusterOnAStandardTerminal(t *testing.T) {
 		screen := strings.Join(topLines(o, width, 0), "\n")
 		assert.Equal(t, "unbroken zones in "+screen, strings.Count(screen, "  ●●●  3/3"), 3)
 	}
+}
+
+func TestTopDoesNotCountMembersThatHaveLeft(t *testing.T) {
+	var overview explain.Overview
+	const members = `{"members":[{"state":"alive"},{"state":"alive"},{"state":"down"},{"state":"left"}]}`
+	assert.Must(t, json.Unmarshal([]byte(members), &overview))
+	assert.Equal(t, "the rows", groupRows(overview), [][]string{{"members", "●●✗○", "2/3", ""}})
 }
