@@ -106,6 +106,9 @@ func (c *cluster) measureWrites() {
 
 // measureCrossings counts the copies of a large value that cross zones, beyond the traffic of the
 // idle cluster.
+//
+// TODO: Under loss, the time that counts as idle can still have repairs, so the result can be too
+// low, or even negative. Those cells have no bound.
 func (c *cluster) measureCrossings(size int) {
 	const count = 5
 	began, before := time.Now(), c.paths.Sent()
