@@ -86,6 +86,10 @@ func benchCrowd(b *testing.B, size int, start starter) {
 	b.ReportMetric(0, "ns/op")
 }
 
+// joinPause is the time between two joins in a cluster whose idle cost is measured. With much less,
+// 200 members of memberlist overload two slow cores, and do not agree on their list.
+const joinPause = 500 * time.Millisecond
+
 // receiveBuffer is the size in KiB of the buffer that a member of either library reads packets
 // into. The nodes of one process share theirs, so it is added to each for a comparison on equal
 // terms.
@@ -94,7 +98,7 @@ const receiveBuffer = 64
 func benchIdle(b *testing.B, start starter) {
 	const size, measured = 200, 20 * time.Second
 	goroutines, heap := runtime.NumGoroutine(), heapInUse()
-	members := start.crowd(b, size, 100*time.Millisecond)
+	members := start.crowd(b, size, joinPause)
 	awaitAll(b, members)
 	report := func(age string) {
 		cpu := processorTime()

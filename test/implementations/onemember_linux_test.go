@@ -15,16 +15,12 @@ const seedVariable = "SELKIE_BENCH_SEED"
 // BenchmarkOneMember reports what an idle member costs in a process of its own, as in a real
 // deployment. The other 199 members of its cluster run in this process. The figures are medians of
 // five samples. Run it with -benchtime 1x.
-//
-// TODO: The half for memberlist did not finish on two cores of a 2 GHz Xeon, probably because its
-// 199 members overload them while they join. Try a longer pause between the joins, and then measure
-// this benchmark and BenchmarkIdle again for the README and docs/performance.md.
 func BenchmarkOneMember(b *testing.B) {
 	const size = 200
 	run := func(library string, start starter) {
 		b.Run(library, func(b *testing.B) {
 			if os.Getenv(aloneVariable) == "" {
-				others := start.crowd(b, size-1, 100*time.Millisecond)
+				others := start.crowd(b, size-1, joinPause)
 				for _, m := range others {
 					b.Cleanup(m.stop)
 				}
