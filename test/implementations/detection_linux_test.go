@@ -2,6 +2,7 @@ package implementations
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"os"
 	"slices"
@@ -23,7 +24,10 @@ import (
 // takes minutes, has the requirements of package netns, and nothing else may run
 // meanwhile:
 //
-//	SELKIE_REAL=1 go test -run '^$' -bench 'Detection|CutLink' -benchtime 5x -timeout 2h
+//	SELKIE_REAL=1 go test -run '^$' -bench 'Detection|CutLink' -benchtime 1x -count 5 -timeout 2h
+//
+// A higher -benchtime restarts the victim between the samples. Among 40 members, memberlist may
+// then need longer than the benchmark waits until all know the victim again.
 func BenchmarkDetection(b *testing.B) {
 	for _, size := range []int{3, 5, 40} {
 		for _, f := range faults {
@@ -77,7 +81,16 @@ func benchDetection(b *testing.B, size int, f fault) {
 	first, all := map[string][]float64{}, map[string][]float64{}
 	victim := 0
 	for b.Loop() {
-		victim = 1 + victim%(size-1) // the first member is the seed
+		if victim != 0 {
+			f.end(c, b, victim)
+			// A member that was cut off has a bad health score for a while, which delays the next
+			// verdict.
+			c.killed(b, victim)
+			c.started(b, victim)
+			c.awaitOneView(b)
+		}
+		pass(3*time.Second + rand.N(time.Second)) // The joins settle, and the probes have any phase.
+		victim = 1 + victim%(size-1)              // the first member is the seed
 		began := time.Now()
 		f.begin(c, b, victim)
 		for _, name := range libraries {
@@ -85,12 +98,6 @@ func benchDetection(b *testing.B, size int, f fault) {
 			first[name] = append(first[name], took[0])
 			all[name] = append(all[name], took[len(took)-1])
 		}
-		f.end(c, b, victim)
-		// A member that was cut off has a bad health score for a while, which delays
-		// the next verdict.
-		c.killed(b, victim)
-		c.started(b, victim)
-		c.awaitOneView(b)
 	}
 	for _, name := range libraries {
 		b.ReportMetric(median(first[name]), name+"-s/first")
