@@ -95,7 +95,7 @@ headline:
 	go run ./internal/tools/headline
 
 .PHONY: everyday
-# Print the table of everyday conditions beside the latest release, in virtual time; takes about 10 minutes.
+# Print the table of everyday conditions beside the latest release, in virtual time; takes 10 to 20 minutes.
 everyday:
 	go run ./internal/tools/everyday
 

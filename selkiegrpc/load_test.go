@@ -98,7 +98,7 @@ func timedCalls(t *testing.T, f *farm.Farm) farm.TimedCall {
 	}
 }
 
-// With -v, this and the next test print the figures of docs/performance.md.
+// With -v, this prints the figures of docs/performance.md.
 func TestSharesOfHealthyServers(t *testing.T) {
 	long.Only(t)
 	farm.MeasureShares(t, timedCalls)

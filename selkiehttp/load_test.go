@@ -95,7 +95,7 @@ func timedCalls(t *testing.T, f *farm.Farm) farm.TimedCall {
 	return func(ctx context.Context, work time.Duration) error { return call(ctx, work.String()) }
 }
 
-// With -v, this and the next test print the figures of docs/performance.md.
+// With -v, this prints the figures of docs/performance.md.
 func TestSharesOfHealthyServers(t *testing.T) {
 	long.Only(t)
 	farm.MeasureShares(t, timedCalls)

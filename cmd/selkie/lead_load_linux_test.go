@@ -20,8 +20,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// These benchmarks measure leases under load and with slow disks, for docs/performance.md and
-// docs/sizing.md. Those about a voter make one long measurement, so run them with -benchtime 1x.
+// These benchmarks measure leases under load and with slow disks, some for docs/sizing.md. Those
+// about a voter make one long measurement, so run them with -benchtime 1x.
 
 // slowDown adds some time to each sync of an agent, until stop is called. A write has two syncs.
 func (c *leaseCluster) slowDown(agent int, delay time.Duration) (stop func()) {

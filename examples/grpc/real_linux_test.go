@@ -20,7 +20,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
-// With -v these tests print the figures of docs/performance.md.
+// With -v these tests print how many calls were made, and how many failed.
 
 var outage = flag.Duration("outage", 0, "how long the caller stays without gossip after it has declared all servers down")
 

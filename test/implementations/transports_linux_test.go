@@ -31,6 +31,9 @@ const tlsPort = 7948
 // TLS adds for each peer; and the median from SIGKILL until all have the member down. It has the
 // requirements of BenchmarkDetection. Run it with -benchtime 1x -timeout 1h. For one size, pass
 // -bench Transports/members=200.
+//
+// TODO: On two cores of a 2 GHz Xeon, which 200 members of each kind saturate, one run counted 116
+// false deaths over TLS. Find their cause, and whether release 0.6 has them as often.
 func BenchmarkTransports(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")

@@ -20,7 +20,7 @@ import (
 )
 
 // These tests check that narrow links and long paths cause no further work. With -v they print the
-// figures of docs/performance.md.
+// figures of docs/internals/experiments.md.
 
 // withMeteredLinks runs a test with a settled cluster whose paths have a round trip, and with the
 // machines of its nodes.

@@ -76,7 +76,7 @@ func run(ctx context.Context, choice, only string, stdout, progress io.Writer) e
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(progress, "Measuring the working tree and %s. All conditions take about ten minutes.\n", release.Name)
+	fmt.Fprintf(progress, "Measuring the working tree and %s. All conditions take 10 to 20 minutes.\n", release.Name)
 	var theirs []figure
 	var theirErr error
 	var measuring sync.WaitGroup
