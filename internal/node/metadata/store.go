@@ -174,11 +174,12 @@ const newcomerTime = 5 * time.Second
 // Every member that has learned of us in this way tells the cluster, and is then asked for our
 // metadata. Later, the members that we meet are newcomers, which copy it from their seeds.
 func (s *Store) NoteFeed(from swim.ID) {
-	switch own := s.names.Own(); {
-	case from == s.informed || s.loop.Clock() >= s.newUntil:
-	case len(own) > s.core.MaxPayload():
+	if from == s.informed || s.loop.Clock() >= s.newUntil {
+		return
+	}
+	if own := s.names.Own(); len(own) > s.core.MaxPayload() {
 		s.push(from, own)
-	default:
+	} else {
 		s.sendOwn(from)
 	}
 }
