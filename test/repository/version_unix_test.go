@@ -51,7 +51,7 @@ func TestCloneAndArchiveHaveTheVersionOfTheirCommit(t *testing.T) {
 		sh.Dir = dir
 		sh.Env = []string{
 			"PATH=" + os.Getenv("PATH"), "TZ=JST-9", "GIT_CONFIG_NOSYSTEM=1",
-			"GIT_AUTHOR_NAME=Ann", "GIT_COMMITTER_NAME=Ann", "EMAIL=ann@example.com",
+			"GIT_AUTHOR_NAME=test", "GIT_COMMITTER_NAME=test", "EMAIL=test@example.com",
 		}
 		sh.Stderr = t.Output()
 		said, err := sh.Output()
