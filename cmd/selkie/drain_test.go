@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -44,5 +45,19 @@ func TestResumeDoesNotSucceedIfTheMemberLeavesMeanwhile(t *testing.T) {
 		if code, _, said := run(name); code != exit.Failed || !strings.Contains(said, "left the cluster") {
 			t.Errorf("%s: exit code %d: %s", name, code, said)
 		}
+	}
+}
+
+func TestResumeWaitsForAHolderThatIsShuttingDown(t *testing.T) {
+	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
+	ending := nodetest.Web
+	ending.Token = 7
+	ending.Failure = servicetag.GivingWay
+	clitest.WantError(t, "offer", node.Offer(ending), "")
+
+	run := commandsFor(t, admin.New(node, admin.Options{AllowChanges: true}))
+	code, _, said := run("resume", "--wait", "1ns")
+	if code != exit.Nothing || !strings.Contains(said, "is shutting down") {
+		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -143,7 +143,7 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 	_, isDrained := self.Member.Drained()
 	leased := leasedOffers(offers, service)
 	offers = slices.DeleteFunc(offers, func(s client.Service) bool {
-		hasOwnDrain := !isDrained && servicetag.IsDrain(s.Reason)
+		hasOwnDrain := !isDrained && servicetag.IsDrain(s.Reason) && s.Reason != servicetag.GivingWay
 		if hasOwnDrain && service == "" && s.MemberAddr == self.Member.Addr() {
 			drained = append(drained, s.Name)
 		}

@@ -149,6 +149,10 @@ func DrainFailure(reason string) string {
 	return Cut("drained: " + reason)
 }
 
+// GivingWay is the failure of a leased service whose holder has been asked to shut down. It is a
+// drain that ends with the lease, and not with a resume.
+const GivingWay = "drained: its holder is shutting down"
+
 // IsDrain reports whether a failure is a result of [DrainFailure].
 func IsDrain(failure string) bool {
 	return failure == "drained" || strings.HasPrefix(failure, "drained: ")

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -37,7 +38,8 @@ type announcer struct {
 }
 
 // A source is where services come from. If several sources have the same instance, the first wins,
-// but the instance still gets the fencing token of its lease.
+// but the instance still gets the fencing token of its lease, and is drained while the holder of
+// that lease gives way.
 type source int
 
 const (
@@ -215,12 +217,15 @@ func keyOf(s selkie.Service) instanceKey {
 
 func (a *announcer) merged() (all []selkie.Service) {
 	seen := make(map[instanceKey]bool)
-	tokens := make(map[instanceKey]uint64)
+	held := make(map[instanceKey]selkie.Service)
 	for _, s := range a.sources[leased] {
-		tokens[keyOf(s)] = max(tokens[keyOf(s)], s.Token)
+		if s.Token > held[keyOf(s)].Token {
+			held[keyOf(s)] = s
+		}
 	}
 	for _, s := range slices.Concat(a.sources[:]...) {
-		s.Token = tokens[keyOf(s)]
+		s.Token = held[keyOf(s)].Token
+		s.Failure = cmp.Or(held[keyOf(s)].Failure, s.Failure)
 		if s.Token == 0 && a.followers[keyOf(s)] {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/leader"
 )
 
@@ -33,6 +34,7 @@ type heldLease struct {
 	expires   time.Time
 	timer     *time.Timer
 	isDrained bool // The latest renewal came during a drain.
+	givesWay  bool // The holder has been asked to shut down, which a resume cannot undo.
 }
 
 // An ending is the reason why a lease is over.
@@ -108,6 +110,24 @@ func (t *localLeases) noteDrain(lease string, isDrained bool) (wasDrained bool) 
 	return wasDrained
 }
 
+// noteGivingWay records that a lease's holder is asked to shut down, if isAsked is true. It reports
+// whether the holder has been asked, now or earlier. Its services then stay drained.
+func (t *localLeases) noteGivingWay(lease string, token uint64, isAsked bool) (givesWay bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	current := t.held[lease]
+	if current == nil || current.token != token {
+		return isAsked
+	}
+	if isAsked && !current.givesWay {
+		current.givesWay = true
+		t.offerAll()
+		t.log.Info("a drained holder is asked to shut down, because a standby is waiting",
+			"lease", lease, "holder", leader.WithoutSecret(current.holder), "token", current.token)
+	}
+	return current.givesWay
+}
+
 func (t *localLeases) isHeldBy(lease, holder string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -175,7 +195,12 @@ func (t *localLeases) logEnd(lease string, ended *heldLease, why ending) {
 func (t *localLeases) offerAll() {
 	var all []selkie.Service
 	for _, current := range t.held {
-		all = append(all, current.services...)
+		for _, s := range current.services {
+			if current.givesWay {
+				s.Failure = servicetag.GivingWay
+			}
+			all = append(all, s)
+		}
 	}
 	t.offer(all)
 }

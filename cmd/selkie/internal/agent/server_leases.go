@@ -116,7 +116,8 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 	switch {
 	case err == nil:
 		l.local.grant(name, c.holder, grant, c.services)
-		granted.GiveWay = l.giveWay(ctx, c, grant, req.Graceful)
+		mustStop := l.giveWay(ctx, c, grant, req.Graceful)
+		granted.GiveWay = l.local.noteGivingWay(name, grant.Token, mustStop)
 	case errors.Is(err, leader.ErrEvicted):
 		l.local.end(name, c.holder, evicted)
 	case errors.Is(err, leader.ErrHeld):

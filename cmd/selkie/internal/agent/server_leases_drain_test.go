@@ -229,3 +229,39 @@ func TestStandbyOfAnEarlierDrainDoesNotStopAGracefulHolder(t *testing.T) {
 		}
 	})
 }
+
+func TestResumeSendsNoCallsToAHolderThatIsShuttingDown(t *testing.T) {
+	for name, settings := range map[string][]selkie.Service{"leased": nil, "also configured": {primary}} {
+		t.Run(name, func(t *testing.T) {
+			withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+				a := rigs[0]
+				b := rigs[1]
+				awaitGrants(t, a)
+				a.announcer.update(configured, settings)
+				claim := client.Claim{Lease: "db", Holder: "a", Services: []selkie.Service{primary}, Graceful: true}
+				renew := func() (isAsked bool) {
+					grant, err := a.api.AcquireClaim(t.Context(), claim, 0)
+					assert.Must(t, err)
+					time.Sleep(500 * time.Millisecond)
+					return grant.GiveWay
+				}
+				renew()
+				contend(t, b, primary)
+				assert.Must(t, a.announcer.drain("db", ""))
+				renew()
+				assert.Equal(t, "the holder is asked", renew(), true)
+
+				a.announcer.resume("db")
+				assert.Equal(t, "the offers after the resume", offersOfDB(a), "")
+				assert.Equal(t, "the holder is asked again, in case it missed the answer", renew(), true)
+				assert.Equal(t, "the offers after a renewal", offersOfDB(b), "")
+
+				assert.Must(t, b.announcer.drain("db", ""))
+				renew()
+				assert.Must(t, a.api.ReleaseClaim(t.Context(), claim))
+				assert.Equal(t, "the next holder is asked", renew(), false)
+				assert.Equal(t, "the offers of the next holder", offersOfDB(b), "a:5432 leased=true ")
+			})
+		})
+	}
+}
