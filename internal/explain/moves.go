@@ -88,9 +88,18 @@ func (s *Scene) judgeAt(addr string, e Episode) Judgement {
 
 // endAt returns the end of an episode of the member at an address. A removal or a move ends it too.
 func (s *Scene) endAt(addr string, e Episode) time.Time {
-	if e.Left && e.declared() {
-		return cmp.Or(e.Removed, e.Down) // The files of release 0.6 lack the time of a removal.
+	back := s.returnedAt(addr, e)
+	if !e.Left || !e.declared() {
+		return back
 	}
+	if !back.IsZero() && back.Before(e.Removed) {
+		return back
+	}
+	return cmp.Or(e.Removed, back, e.Down) // The files of release 0.6 lack the time of a removal.
+}
+
+// returnedAt returns when the member of an episode was back, at any address, or the zero time.
+func (s *Scene) returnedAt(addr string, e Episode) time.Time {
 	to := s.byAddr[addr].MovedTo
 	if to == "" || !e.open() {
 		return e.End

@@ -92,3 +92,27 @@ func TestRemovalEndsTheMarkOfAFailure(t *testing.T) {
 	h.Note(noon.Add(3*time.Minute), back, 0)
 	assert.Equal(t, "after its return", lasted(back), time.Minute)
 }
+
+func TestLaterRemovalDoesNotLengthenTheMarkOfAMove(t *testing.T) {
+	back := noon.Add(time.Minute)
+	removed := record(1, left, born)
+	successor := record(2, alive, uint64(back.UnixMilli()))
+	successor.Name = removed.Name
+	h := new(History)
+	h.Note(noon, record(1, down, born), 0)
+	h.Note(noon.Add(30*time.Minute), removed, 0)
+
+	scene := h.Scene(noon.Add(time.Hour), append(cluster(1), removed, successor))
+	mark := scene.Overview(Agent{}).Lanes[0].Marks[0]
+	assert.Equal(t, "the length of the mark", mark.End.Sub(mark.Down), time.Minute)
+}
+
+// The files of release 0.6 lack the time of a removal.
+func TestMarkWithoutTheTimeOfItsRemoval(t *testing.T) {
+	scene := new(History).Scene(noon.Add(time.Hour), cluster(1))
+	episode := Episode{From: noon, Down: noon.Add(time.Second), Left: true}
+	assert.Equal(t, "the end while the member is away", scene.endAt("a1", episode), episode.Down)
+
+	episode.End = noon.Add(time.Minute)
+	assert.Equal(t, "the end after its return", scene.endAt("a1", episode), episode.End)
+}
