@@ -54,6 +54,8 @@ func (e Episode) judge() Judgement {
 	case e.Left && e.open():
 		return Judgement{left, "It left the cluster."}
 	case e.Left:
+		// TODO: A member that was declared down and then removed gets this text too when it returns,
+		// even if it was only paused. Its removal also hides its crash from incidentLane.
 		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", span(e.End.Sub(e.From)))}
 	case e.declared():
 		return e.judgeVerdict()

@@ -17,6 +17,7 @@ export function drawServices(overview) {
   $("work").hidden = !services.length && !drains.length && !service;
   const [some, more] = firstOf("services", services, 12, omitted);
   const offers = overview.members.filter((m) => !m.moved_to).flatMap((m) => m.services ?? []);
+  // TODO: A standby whose check fails, as it should, still turns the bar of its service amber.
   const drained = Map.groupBy(offers.filter((o) => o.drained), (o) => o.name);
   put("services", some.map((x) => share(x, link("services", x.name), drained.get(x.name)?.length)));
   put("moreservices", more);
