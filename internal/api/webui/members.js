@@ -12,6 +12,7 @@ const choices = {}; // the tags that the user chose for "group" and "colour"
 const stateOf = (m) => (m.moved_to ? "moved" : m.state);
 const tagsOf = (m) => Object.entries(m.tags ?? {});
 const offersOf = (m) => m.services ?? [];
+// TODO: A drained member whose server was stopped on purpose is still marked as failing.
 const marksOf = (m) => [m.drained && "drained", offersOf(m).some((o) => o.fails) && "failing", warningOf(m)].filter(Boolean);
 const tagOf = (m, key) => (Object.hasOwn(m.tags ?? {}, key) ? m.tags[key] : key && `no ${key}`);
 

@@ -145,6 +145,8 @@ func TestPageOfAThousand(t *testing.T) {
 	draws := eval[[]float64](b, "draws")
 	slices.Sort(draws)
 	t.Logf("first picture: %.0f ms; %d updates: median %.0f ms, slowest %.0f ms", first, len(draws), draws[len(draws)/2], slices.Max(draws))
+	// TODO: On two cores, which the browser shares with the thousand members, the slowest update
+	// takes 70 to 105 ms, so this sometimes fails. It is one of the updates that follow the cut.
 	if first > 1000 || slices.Max(draws) > 100 {
 		t.Error("the limits are 1000 ms and 100 ms; is the machine busy?")
 	}
