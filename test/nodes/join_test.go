@@ -50,6 +50,18 @@ func through(to func() string) func(*selkie.Config) {
 
 func always(at string) func() string { return func() string { return at } }
 
+// loseEveryThird loses the first datagram of each sender, and every third one after it. Random loss
+// at that rate sometimes hits a whole probe, after which a member is rightly suspected.
+//
+// TODO: The seed is still a suspect when Join returns in about one run of 1,000.
+func loseEveryThird(network *mem.Network) {
+	sent := map[netip.AddrPort]int{}
+	network.Lost = func(from, _ netip.AddrPort) bool {
+		sent[from]++
+		return sent[from]%3 == 1
+	}
+}
+
 func TestJoinThroughAService(t *testing.T) {
 	t.Parallel()
 	key := selkie.NewKey()
@@ -60,7 +72,7 @@ func TestJoinThroughAService(t *testing.T) {
 		"framed":           {func(*selkie.Config) {}, func(*mem.Network) {}},
 		"sealed":           {keys(key), func(*mem.Network) {}},
 		"datagrams alone":  {withoutStreams, func(*mem.Network) {}},
-		"lossy, datagrams": {withoutStreams, lossy},
+		"lossy, datagrams": {withoutStreams, loseEveryThird},
 		"streams alone": {keys(key), func(network *mem.Network) {
 			network.Lost = func(_, _ netip.AddrPort) bool { return true }
 		}},
