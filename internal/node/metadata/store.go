@@ -427,6 +427,12 @@ func (s *Store) untilCopyIsLate() time.Duration {
 }
 
 // askForMetadata asks for the missing metadata if that is due.
+//
+// TODO: In a burst of joins, all four requests of a second can go to members that still lack the
+// entry too. Its member is then reported without tags, which follow a moment later. That happens in
+// about 3 % of the starts of 50 nodes that are 10 ms apart and have one seed. Asking the member
+// itself would send more to addresses that have never answered, and it does not help to ask only
+// those that have.
 func (s *Store) askForMetadata() {
 	if s.names.NumMissing() == 0 {
 		return
