@@ -10,6 +10,9 @@ import (
 
 // A service may use a key file of another user, but not replace it.
 func TestKeyFilesOfOthersAreNotWritten(t *testing.T) {
+	if os.Geteuid() == clitest.Nobody {
+		t.Skip("the test gives a file to the user nobody, so another user must run it")
+	}
 	path := filepath.Join(t.TempDir(), "key")
 	clitest.NewKeyFile(t, path, 0o640)
 	if err := os.Chown(path, clitest.Nobody, clitest.Nobody); err != nil {
