@@ -96,6 +96,8 @@ func disturb(w *world, seed uint64) {
 	w.within(time.Minute, "both leases have a holder, and all voters are present", func() bool {
 		return w.judge.holder("job") != nil && w.judge.holder("remote") != nil && len(w.voters()) >= len("a b c")
 	})
+	// TODO: Resolve blocks here if the faults have moved the last member that had joined before
+	// anybody copied its maps (rule J4). Seed 1798809766 does that in about one run of 100.
 	w.within(time.Minute, "the watchers and the service name the holder", w.allKnowTheHolder)
 }
 
