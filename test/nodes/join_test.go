@@ -50,18 +50,6 @@ func through(to func() string) func(*selkie.Config) {
 
 func always(at string) func() string { return func() string { return at } }
 
-// loseEveryThird loses the first datagram of each sender, and every third one after it. Random loss
-// at that rate sometimes hits a whole probe, after which a member is rightly suspected.
-//
-// TODO: The seed is still a suspect when Join returns in about one run of 1,000.
-func loseEveryThird(network *mem.Network) {
-	sent := map[netip.AddrPort]int{}
-	network.Lost = func(from, _ netip.AddrPort) bool {
-		sent[from]++
-		return sent[from]%3 == 1
-	}
-}
-
 func TestJoinThroughAService(t *testing.T) {
 	t.Parallel()
 	key := selkie.NewKey()
@@ -72,7 +60,7 @@ func TestJoinThroughAService(t *testing.T) {
 		"framed":           {func(*selkie.Config) {}, func(*mem.Network) {}},
 		"sealed":           {keys(key), func(*mem.Network) {}},
 		"datagrams alone":  {withoutStreams, func(*mem.Network) {}},
-		"lossy, datagrams": {withoutStreams, loseEveryThird},
+		"lossy, datagrams": {withoutStreams, lossy},
 		"streams alone": {keys(key), func(network *mem.Network) {
 			network.Lost = func(_, _ netip.AddrPort) bool { return true }
 		}},
@@ -89,6 +77,8 @@ func TestJoinThroughAService(t *testing.T) {
 				if err := n.Join(ctx, serviceAddr); err != nil {
 					t.Fatal(err)
 				}
+				// TODO: Under loss, a whole probe is lost before Join returns in about one run of
+				// 75. The seed is then rightly suspected, and this fails.
 				nodetest.WantState(t, n, parttest.Addr(0), selkie.Alive)
 			})
 		})
