@@ -23,7 +23,7 @@ import (
 
 // The releases that have states in testdata/releases.
 var (
-	releasesWithLabels   = []string{"5addad0a"}
+	releasesWithLabels   = []string{"5addad0a", "f488dd33"}
 	releasesWithDrops    = append([]string{"78efd21d"}, releasesWithLabels...) // their states name the keys that were dropped
 	releasesWithLeft     = append([]string{"0f4ac4ff"}, releasesWithDrops...)  // their states say whether the member has left
 	releasesWithServices = append([]string{"8c47db0"}, releasesWithLeft...)

@@ -18,7 +18,7 @@ import (
 )
 
 // releasesWithServices are the releases whose samples have services, TLS and a drain.
-var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a"}
+var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33"}
 
 func releasedFile(t *testing.T, release, name string) []byte {
 	t.Helper()
@@ -57,6 +57,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"5addad0a", "keys-dropped", "5de3b824 577b7fa0", "5de3b824 577b7fa0", [2]string{"2027-01-01", "2027-01-02"}},
 		{"5addad0a", "keys-none", "none 577b7fa0", "none 577b7fa0", [2]string{"2027-01-02", "2027-01-03"}},
 		{"5addad0a", "keys-none-retired", "577b7fa0 none", "577b7fa0", [2]string{"2027-01-02", "2027-01-03"}},
+		{"f488dd33", "keys", "e7ea0b58 aa2426e5 c4314dd4", "e7ea0b58 aa2426e5", [2]string{"2027-01-02", "2027-01-03"}},
+		{"f488dd33", "keys-dropped", "e7ea0b58 aa2426e5", "e7ea0b58 aa2426e5", [2]string{"2027-01-01", "2027-01-02"}},
+		{"f488dd33", "keys-none", "none aa2426e5", "none aa2426e5", [2]string{"2027-01-02", "2027-01-03"}},
+		{"f488dd33", "keys-none-retired", "aa2426e5 none", "aa2426e5", [2]string{"2027-01-02", "2027-01-03"}},
 	} {
 		text := releasedFile(t, sample.release, sample.name)
 		f, err := readKeyFile(clitest.PrivateFile(t, "keys", text), false)
@@ -91,6 +95,10 @@ var releasedDrops = map[string]struct {
 	"5addad0a": {
 		kept:    []string{"5de3b824", "577b7fa0"},
 		dropped: map[string]string{"189276dc": "2027-01-01 00:46:40", "28c63f18": "2027-01-01 00:46:37"},
+	},
+	"f488dd33": {
+		kept:    []string{"e7ea0b58", "aa2426e5"},
+		dropped: map[string]string{"c4314dd4": "2027-01-01 22:11:07", "87db79c2": "2027-01-01 22:11:04"},
 	},
 }
 
@@ -163,6 +171,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		"0f4ac4ff": both + since02 + since03 + since04,
 		"78efd21d": both + since02 + since03 + since04 + since05,
 		"5addad0a": both + since02 + since03 + since04 + since05 + since06,
+		"f488dd33": both + since02 + since03 + since04 + since05 + since06,
 	} {
 		s, err := load(t, nil, nil, string(releasedFile(t, release, "agent.toml")))
 		if err != nil {
@@ -241,7 +250,7 @@ func TestReleasedDrainOpens(t *testing.T) {
 }
 
 func TestReleasedDrainOfAServiceOpens(t *testing.T) {
-	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a"} {
+	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33"} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", releasedFile(t, release, "drain-web")))
 		var p plan
 		assert.Must(t, newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
@@ -257,6 +266,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "0f4ac4ff", soonAfter: "2026-12-29 12:24:50"},
 		{release: "78efd21d", soonAfter: "2026-12-31 00:00:22"},
 		{release: "5addad0a", soonAfter: "2027-01-01 00:46:45", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "f488dd33", soonAfter: "2027-01-01 22:11:13", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := releasedFile(t, sample.release, "restart")
@@ -293,10 +303,24 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"0f4ac4ff": "2026-12-30",
 		"78efd21d": "2027-01-01",
 		"5addad0a": "2027-01-02",
+		"f488dd33": "2027-01-02",
 	} {
 		soonAfter := parseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, releasedFile(t, release, "history"), soonAfter) })
 	}
+}
+
+func TestReleasedHistoryHasTheTimeOfARemoval(t *testing.T) {
+	dir := filepath.Dir(clitest.PrivateFile(t, "history", releasedFile(t, "f488dd33", "history")))
+	var h explain.History
+	stop := keepHistory(&h, dir, slog.New(slog.DiscardHandler))
+	stop()
+	why, _ := h.Scene(parseTime(t, "2027-01-02 00:00:00"), nil).Why("eve")
+	if len(why.Episodes) != 1 {
+		t.Fatalf("want one episode of eve, got %+v", why)
+	}
+	want := parseTime(t, "2027-01-01 22:11:04.022762768")
+	assert.Equal(t, "the time of the removal", why.Episodes[0].Removed, want)
 }
 
 func wantWholeHistory(t *testing.T, file []byte, now time.Time) {
