@@ -51,6 +51,12 @@ func (d *Monitor) Heard(from swim.Addr) {
 	d.heard = d.ran
 }
 
+// NoteAllRemoved ends an isolation, because an operator has removed the last missing member.
+func (d *Monitor) NoteAllRemoved() {
+	d.isolation = isolation{}
+	d.cfg.Problems.End(time.Now(), problem.Isolated)
+}
+
 // LastHeard returns the approximate time of the latest packet from any member, or zero if none has
 // arrived.
 func (d *Monitor) LastHeard() time.Time { return d.heard }
@@ -84,7 +90,8 @@ func (d *Monitor) Run(left bool) {
 	d.ran = now
 	if !left && d.isolation.next(d.cfg.HasLeft) {
 		d.cfg.Problems.Begin(now, problem.Isolated, "no other member is heard any more, and several fell silent together: "+
-			"this one is probably cut off; look at its network and firewall")
+			"this one is probably cut off; look at its network and firewall; if the others are gone for good, "+
+			"remove them with 'selkie remove', or restart this member if it no longer lists them")
 	} else {
 		d.cfg.Problems.End(now, problem.Isolated)
 	}
@@ -171,12 +178,14 @@ func stepText(step time.Duration) string {
 type isolation struct {
 	round    uint64
 	heard    [minSilent]heardMember // the latest senders, each once
-	isolated bool                   // until a packet comes
+	isolated bool                   // until a packet comes, or all others are removed
 }
 
 type heardMember struct {
 	at    swim.Addr
 	round uint64 // of its latest packet; 0 if there was none
+	// hasLeft outlasts the core's record of the member, which expires.
+	hasLeft bool
 }
 
 const (
@@ -201,7 +210,7 @@ func (i *isolation) received(at swim.Addr) {
 			oldest = &i.heard[k]
 		}
 	}
-	*oldest = heardMember{at, i.round + 1}
+	*oldest = heardMember{at: at, round: i.round + 1}
 }
 
 // next begins a round, and reports whether the node is cut off. Members that left did not fall
@@ -209,14 +218,17 @@ func (i *isolation) received(at swim.Addr) {
 func (i *isolation) next(left func(swim.Addr) bool) bool {
 	i.round++
 	first, last := i.heard[0].round, uint64(0)
-	for _, m := range i.heard {
+	for k, m := range i.heard {
+		if m.round != 0 && left(m.at) {
+			i.heard[k].hasLeft = true
+		}
 		first, last = min(first, m.round), max(last, m.round)
 	}
 	if i.isolated || first == 0 || i.round-last < silentRounds || last-first > silentRounds {
 		return i.isolated
 	}
 	for _, m := range i.heard {
-		if left(m.at) {
+		if m.hasLeft {
 			return false
 		}
 	}
