@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -280,4 +281,23 @@ func TestPacketOfANewMemberIsNoSignOfABadNetwork(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b")
 	c.form()
 	equal(t, "bad network", c.core("a").health.isNetworkBad(), false)
+}
+
+// Rule 3.10: without members to probe, nothing would lower the score again.
+func TestHealthScoreIsClearedOnlyWhenAllOthersHaveLeft(t *testing.T) {
+	c := newTestCore(t, calm(), "a", "b", "c")
+	apply := func(u Update[who]) {
+		t.Helper()
+		if err := c.Apply(slices.Values([]Update[who]{u}), true, c.out); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.health.add(3)
+	apply(claim("b", 1, Down, 0, "a", "c"))
+	apply(claim("c", 1, Left, 0))
+	c.wantHealth("one member has not left", 3)
+	apply(claim("b", 1, Left, 0))
+	c.wantHealth("all have left", 0)
+	equal(t, "the pause is noticed", c.health.notePause(time.Minute), true)
+	c.wantHealth("after a pause", 0)
 }

@@ -114,6 +114,11 @@ func (m *members[ID, Addr]) numUnconfirmed() int { return m.byState[countUnconfi
 // numGone returns how many members are down or left.
 func (m *members[ID, Addr]) numGone() int { return m.byState[Down] + m.byState[Left] }
 
+// haveAllLeft reports whether no known member is active, unconfirmed or down.
+func (m *members[ID, Addr]) haveAllLeft() bool {
+	return m.numActive()+m.numUnconfirmed()+m.byState[Down] == 0
+}
+
 // isFull reports whether as many members are present as there may be.
 func (m *members[ID, Addr]) isFull() bool { return m.len()-m.numGone() >= m.cfg.MaxMembers }
 
