@@ -37,6 +37,7 @@ type Roster struct {
 	peers   map[netip.AddrPort]Peer
 	view    *View         // view is nil after a change, until View builds the next.
 	changed chan struct{} // changed is the sending side of view.Changed.
+	levels  seatLevels    // levels is that of the latest view.
 }
 
 // New returns a roster that begins with the given members.
@@ -52,7 +53,8 @@ func (r *Roster) View() *View {
 	defer r.mu.Unlock()
 	if r.view == nil {
 		r.changed = make(chan struct{})
-		r.view = newView(r.peers, r.changed)
+		r.view = newView(r.peers, r.levels, r.changed)
+		r.levels = r.view.levels
 	}
 	return r.view
 }
