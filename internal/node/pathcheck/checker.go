@@ -155,15 +155,19 @@ func (p *Checker) Joined() {
 
 // SeedAnswered notes the member at the address of a seed.
 func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
-	w := reach.Witness{ID: member}
+	w := reach.Witness{ID: member, LastSeen: p.env.Clock()}
 	if seed != member.Addr().AddrPort() || member.Addr() == p.self.ID.Addr() {
 		w.Seed = seed
 	}
-	if !slices.Contains(p.seeds, w) {
-		p.seeds = append(p.seeds[max(0, len(p.seeds)-reach.Witnesses+1):], w)
-		p.hasSymptom = p.hasSymptom || w.Seed.IsValid() // Only a check shows whether the seed's advertised address works.
-		p.Joined()
+	for i, known := range p.seeds {
+		if known.ID == w.ID && known.Seed == w.Seed {
+			p.seeds[i] = w
+			return
+		}
 	}
+	p.seeds = append(p.seeds[max(0, len(p.seeds)-reach.Witnesses+1):], w)
+	p.hasSymptom = p.hasSymptom || w.Seed.IsValid() // Only a check shows whether the seed's advertised address works.
+	p.Joined()
 }
 
 // OwnAddressIsSeed checks which node answers at our advertised address, unless the address is
@@ -238,10 +242,7 @@ func (p *Checker) Run() {
 	if !self.Active() {
 		witnesses = nil
 	}
-	witnesses = slices.DeleteFunc(witnesses, func(w reach.Witness) bool {
-		m, _ := p.core.Member(w.ID.Addr())
-		return m.ID == w.ID && m.State == swim.Left
-	})
+	witnesses = slices.DeleteFunc(witnesses, p.hasDeparted)
 	if len(witnesses) == 0 {
 		p.finish(nil)
 		return
@@ -254,6 +255,17 @@ func (p *Checker) Run() {
 		}
 	}
 	p.env.Go(func() { p.runRound(r, witnesses) })
+}
+
+// hasDeparted reports whether a witness has left or is forgotten, so that its address may have a
+// new owner. The lack of a record alone does not show that: a node that receives no datagrams has
+// no records of its living witnesses either.
+func (p *Checker) hasDeparted(w reach.Witness) bool {
+	m, isKnown := p.core.Member(w.ID.Addr())
+	if !isKnown {
+		return p.env.Clock().Sub(w.LastSeen) > p.core.Config().ForgetAfter
+	}
+	return m.ID == w.ID && m.State == swim.Left
 }
 
 // A round holds the node's state at the start of a set of path tests.

@@ -133,7 +133,7 @@ func (m *Monitor) Begin(now swim.Instant, candidates []Witness) []Witness {
 		}
 		most = max(Witnesses, len(all)+1) // One witness is new, in case the earlier witnesses are at fault.
 	} else {
-		add(Witness{ID: m.hint})
+		add(Witness{ID: m.hint, LastSeen: now})
 	}
 	for _, w := range candidates {
 		if len(all) == most {
@@ -163,7 +163,7 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 	for path := range numPaths {
 		hasNews = m.paths[path].take(path, living) || hasNews
 	}
-	m.retain(trials)
+	m.retain(now, trials)
 	m.isRunning = false
 	m.ended = now
 	m.rounds = min(m.rounds+1, strikes)
@@ -239,7 +239,7 @@ func (f *finding) take(path Path, living []Trial) bool {
 }
 
 // retain keeps the best witnesses of a round: those that are alive first.
-func (m *Monitor) retain(trials []Trial) {
+func (m *Monitor) retain(now swim.Instant, trials []Trial) {
 	before := m.retained
 	m.retained = nil
 	for _, isAlive := range []bool{true, false} {
@@ -249,6 +249,9 @@ func (m *Monitor) retain(trials []Trial) {
 			}
 			s := retainedWitness{Witness: t.Witness, isSilent: !t.HasAnswered}
 			s.HasFailed = slices.ContainsFunc(t.Outcomes[:], Outcome.Fails)
+			if isAlive {
+				s.LastSeen = now
+			}
 			if i := slices.IndexFunc(before, func(o retainedWitness) bool { return o.ID == t.ID }); i >= 0 && s.isSilent {
 				s.heard = before[i].heard
 			}

@@ -22,6 +22,9 @@ type Witness struct {
 	// HasFailed says that a path to the witness failed last time. The witness is told, because the
 	// fault may be its own.
 	HasFailed bool
+	// LastSeen is when the witness last answered as a seed, prompted a check, or was alive in a
+	// trial. It limits for how long a witness is asked of which the core has no record.
+	LastSeen swim.Instant
 }
 
 // An Outcome is the result of trying one path. Its numeric values are part of the wire format.
