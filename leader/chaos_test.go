@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
@@ -96,9 +100,23 @@ func disturb(w *world, seed uint64) {
 	w.within(time.Minute, "both leases have a holder, and all voters are present", func() bool {
 		return w.judge.holder("job") != nil && w.judge.holder("remote") != nil && len(w.voters()) >= len("a b c")
 	})
-	// TODO: Resolve blocks here if the faults have moved the last member that had joined before
-	// anybody copied its maps (rule J4). Seed 1798809766 does that in about one run of 100.
-	w.within(time.Minute, "the watchers and the service name the holder", w.allKnowTheHolder)
+	w.within(time.Minute, "the watchers and the service name the holder", func() bool {
+		w.removeAwaitedMembers()
+		return w.allKnowTheHolder()
+	})
+}
+
+// removeAwaitedMembers follows the advice of members that wait under rule J4 of joining. They have
+// no data directories, so they wait if the last member with the maps has moved before a copy.
+func (w *world) removeAwaitedMembers() {
+	for _, m := range w.members {
+		advice := nodetest.ProblemOf(m.node, selkie.ProblemMaps)
+		for other := range m.node.Members() {
+			if other.State == selkie.Down && strings.Contains(advice, "selkie remove "+other.Addr().String()) {
+				assert.Must(w.t, m.node.Remove(other.ID))
+			}
+		}
+	}
 }
 
 // drawRelease returns the release of a voter, or the empty string for the present one.

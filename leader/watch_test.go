@@ -47,7 +47,9 @@ func (m *member) wantSeen(most time.Duration, token uint64) {
 
 // resolve returns the names of the members to which a service leads.
 func (m *member) resolve(service string) string {
-	set, err := m.node.Resolve(m.ctx, service)
+	ctx, cancel := context.WithTimeout(m.ctx, 20*time.Second) // Resolve waits for the member to join.
+	defer cancel()
+	set, err := m.node.Resolve(ctx, service)
 	if err != nil {
 		return err.Error()
 	}

@@ -26,6 +26,10 @@ type State struct {
 	// Left says whether the node had left its cluster. It is nil in the files of 0.3.0 and earlier
 	// releases.
 	Left *bool `json:"left,omitempty"`
+
+	// LacksMaps says that the node had not yet copied and saved the maps of its cluster. Releases
+	// before 0.8.0 neither write nor read it.
+	LacksMaps bool `json:"lacks_maps,omitempty"`
 }
 
 type member struct {

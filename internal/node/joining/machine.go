@@ -95,7 +95,8 @@ type Config struct {
 	AskForList func(to swim.ID, byStream bool)
 	// CopyMaps begins to copy the maps of a member, outside of a search, unless a copy is running.
 	CopyMaps func(from swim.ID)
-	// GaveUp is called if the only other member has left before its maps were copied.
+	// GaveUp is called if the node goes on without having copied the maps of a member: either the
+	// only other member has left, or a member is down and the node has its own copy.
 	GaveUp func(source swim.ID)
 }
 
@@ -117,6 +118,9 @@ type Machine struct {
 	// recallEnds is the deadline for a first answer from the members of a saved state. It is
 	// loop.Never until the first call of Advance, and zero once the deadline has passed.
 	recallEnds swim.Instant
+
+	// hasOwnCopy says that the node has loaded a finished copy of its cluster's maps from its disk.
+	hasOwnCopy bool
 
 	founding founding
 	refresh  refresh
@@ -147,6 +151,13 @@ func (m *Machine) Standing() Standing {
 // HaveSeedsHadTime reports whether a member was heard, or the seeds have had their time to answer.
 func (m *Machine) HaveSeedsHadTime() bool { return m.seedsHadTime }
 
+// NoteOwnCopy notes that the node has loaded a finished copy of the maps, so that it need not wait
+// for a member that is down (rule J4).
+func (m *Machine) NoteOwnCopy() { m.hasOwnCopy = true }
+
+// HasFinishedCopy reports whether the node has had the maps of its cluster, in this run or before.
+func (m *Machine) HasFinishedCopy() bool { return m.hasOwnCopy || !m.LacksMaps() }
+
 // Heard records that a packet arrived from a member.
 func (m *Machine) Heard(from swim.ID) {
 	if !m.standing.HasMaps() || m.standing.WasAlone {
@@ -165,6 +176,7 @@ func (m *Machine) Restart() {
 	m.refresh = refresh{}
 	m.early = earlyMembers{}
 	m.search.isLong = false
+	m.hasOwnCopy = false
 	m.members.begin()
 }
 
@@ -277,8 +289,8 @@ func (m *Machine) followSeeds() {
 }
 
 // isAlone reports whether there is no member to copy the maps from. The members of a saved state
-// have as long to answer as seeds. A member that went down before its maps were copied is awaited
-// (rule J4).
+// have as long to answer as seeds. A member that went down before its maps were copied is awaited,
+// unless the node has its own copy (rule J4).
 func (m *Machine) isAlone(now swim.Instant) bool {
 	isAlone := m.cfg.Core.NumActive() == 0
 	hasWaited := now >= m.cfg.FirstWaitEnds
@@ -289,7 +301,7 @@ func (m *Machine) isAlone(now swim.Instant) bool {
 		return isAlone || hasWaited
 	}
 	// A member that rejects our generation is heard before it is active.
-	return isAlone && hasWaited && m.LostSource(func(id swim.ID) bool { return loop.IsDown(m.cfg.Core, id) }) == swim.ID{}
+	return isAlone && hasWaited && m.LostSource(m.isDown) == swim.ID{}
 }
 
 // mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no
@@ -308,13 +320,24 @@ func (m *Machine) startCluster(now swim.Instant) {
 	if m.standing.HasMaps() {
 		return
 	}
-	if source := m.LostSource(func(id swim.ID) bool { return !loop.IsActive(m.cfg.Core, id) }); source != (swim.ID{}) {
-		m.cfg.GaveUp(source)
-	}
+	m.giveUp(func(id swim.ID) bool { return !loop.IsActive(m.cfg.Core, id) })
 	m.standing.Stage = Joined
 	m.found(now)
 }
 
+// giveUp reports a lost member whose maps the node goes on without, if there is one.
+func (m *Machine) giveUp(isLost func(swim.ID) bool) {
+	if source := m.sources.lacking(isLost); source != (swim.ID{}) {
+		m.cfg.GaveUp(source)
+	}
+}
+
 // LostSource returns a member that may have the maps of the cluster and was lost before they were
-// copied, or zero.
-func (m *Machine) LostSource(isLost func(swim.ID) bool) swim.ID { return m.sources.lacking(isLost) }
+// copied, or zero. If the node has its own copy, members that are down do not count (rule J4).
+func (m *Machine) LostSource(isLost func(swim.ID) bool) swim.ID {
+	return m.sources.lacking(func(id swim.ID) bool {
+		return isLost(id) && !(m.hasOwnCopy && m.isDown(id))
+	})
+}
+
+func (m *Machine) isDown(id swim.ID) bool { return loop.IsDown(m.cfg.Core, id) }

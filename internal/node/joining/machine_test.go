@@ -143,6 +143,24 @@ var transitions = []transition{
 		outputs: []string{"search [ben" + strings.Repeat(" pause", maxPasses) + "]"},
 	},
 	{
+		name:  "J4 a node with its own copy gives up its only source if that goes down",
+		given: all(ownCopy, hear(ann)), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)), to: "joined, alone",
+		outputs: []string{"give up ann"},
+	},
+	{
+		name:  "J4 a node with its own copy ends its passes without a member that is down",
+		given: all(ownCopy, hear(ann), hear(ben), becomes(ann, swim.Down)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"give up ann", "search [ben pause pause]"},
+	},
+	{
+		name:  "J4 a node with its own copy waits for a suspect",
+		given: all(ownCopy, hear(ann)), from: "maps", input: all(becomes(ann, swim.Suspect), after(time.Hour)), to: "maps",
+	},
+	{
+		name:  "J4 a node's own copy does not stand for the maps of another cluster",
+		given: all(ownCopy, restart, hear(ann)), from: "maps", input: all(becomes(ann, swim.Down), after(time.Hour)), to: "maps",
+	},
+	{
 		name:  "J5 the list of the source ends the wait",
 		given: all(hear(ann), mapsOfAnn), from: "list", input: all(listOf(ann)), to: "joined",
 	},

@@ -213,6 +213,8 @@ func searching(is bool) input { return func(r *rig) { r.isSearching = is } }
 
 func restart(r *rig) { r.Restart() }
 
+func ownCopy(r *rig) { r.NoteOwnCopy() }
+
 func askSeeds(r *rig) { r.ExpectLists() }
 
 // searchFinds runs one search among members that have not joined, and records its steps as one

@@ -188,6 +188,7 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 	case s.hasFailed:
 		return Step{Action: Stop}
 	case !s.wasWaiting && !s.isWaiting:
+		m.giveUp(m.isDown)
 		m.takeMaps(swim.ID{}, now)
 	case s.passes == maxPasses:
 		s.isLong = true

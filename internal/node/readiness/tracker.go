@@ -79,13 +79,25 @@ func NewTracker(cfg Config) *Tracker {
 		ListsOthers: cfg.ListsOthers,
 		CopyMaps:    cfg.CopyMaps,
 		AskForList:  func(to swim.ID, byStream bool) { r.cfg.AskForList(to, byStream) },
-		GaveUp: func(source swim.ID) {
-			l.Log().Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
-		},
+		GaveUp:      r.warnOfLostSource,
 	})
 	r.standing.Store(new(r.machine.Standing()))
 	return r
 }
+
+func (r *Tracker) warnOfLostSource(source swim.ID) {
+	text := "the maps may be incomplete, because the only other member left while they were copied"
+	if loop.IsDown(r.core, source) {
+		text = "the last writes of a member that is down may be missing, because this member goes on with its saved maps"
+	}
+	r.env.Log().Warn(text, "member", source.Addr())
+}
+
+// NoteOwnCopy notes that the node has loaded a finished copy of the maps from its disk.
+func (r *Tracker) NoteOwnCopy() { r.machine.NoteOwnCopy() }
+
+// HasFinishedCopy reports whether the node has had the maps of its cluster, in this run or before.
+func (r *Tracker) HasFinishedCopy() bool { return r.machine.HasFinishedCopy() }
 
 // AwaitRestarts gives the saved members time to start again. It applies to a state that was saved
 // after this node left.
@@ -277,7 +289,8 @@ func (r *Tracker) WhyMapsAreLate(now time.Time, isSilent func(swim.ID) bool) str
 	switch {
 	case lost != swim.ID{} && !r.machine.Standing().HasMaps():
 		return fmt.Sprintf("this member waits for the maps of %v, which does not answer there: "+
-			"start it again, correct the address that it advertises, or restart this member without it", lost.Addr())
+			"start it again, correct the address that it advertises, "+
+			"or give up its maps with 'selkie remove %[1]v' once it is down", lost.Addr())
 	case awaited != swim.ID{} && !r.cfg.Problems.Has(now, problem.NoSeed):
 		return fmt.Sprintf("this member does not start a cluster while the member at %v is still looking for one: "+
 			"the problems of that member name the cause", awaited.Addr())

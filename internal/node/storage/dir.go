@@ -41,12 +41,13 @@ type Dir struct {
 	loaded []byte // loaded holds the field Maps of the saved state until Connect.
 
 	// Owned by the loop.
-	changed  bool // since it was written
-	writing  bool
-	next     swim.Instant // when it may be written again
-	count    uint64       // of snapshots
-	mapsFail bool         // The current storage problem is about the maps.
-	unsaved  error        // unsaved says why the maps were not saved when the loop ended.
+	changed   bool // since it was written
+	writing   bool
+	next      swim.Instant // when it may be written again
+	count     uint64       // of snapshots
+	mapsFail  bool         // The current storage problem is about the maps.
+	unsaved   error        // unsaved says why the maps were not saved when the loop ended.
+	firstCopy firstCopy
 
 	disk    chan struct{} // disk holds a token while the state is written.
 	written uint64        // number of the latest snapshot that was tried, guarded by disk
@@ -224,7 +225,11 @@ func (s *Dir) snapshot() (write func() error) {
 	if !s.cfg.Credentials.RequiresKey() { // Without saved key IDs, the node can also start without a key again.
 		state.Keys = nil
 	}
-	return func() error { return s.write(state, number) }
+	progress := s.firstCopy
+	return func() error {
+		state.LacksMaps = !progress.isSaved(s.maps)
+		return s.write(state, number)
+	}
 }
 
 func (s *Dir) write(state *statefile.State, number uint64) error {

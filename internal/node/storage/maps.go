@@ -24,6 +24,8 @@ type mapsFile struct {
 	earlier  []byte
 	imported uint64
 
+	wasSetAside bool // The file could not be loaded whole.
+
 	// finish saves the rest, and returns an error if that fails. It waits for the disk.
 	finish func() error
 }
@@ -54,7 +56,7 @@ func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, erro
 		store.Damaged()
 		cfg.Problems.Incident(time.Now(), problem.SetAside, fmt.Sprintf("the saved maps were set aside as %s: %s", aside.Path, aside.Reason))
 	}
-	f := &mapsFile{journal: j}
+	f := &mapsFile{journal: j, wasSetAside: aside != nil}
 	if count > 0 {
 		store.SaveHistory(now)
 		f.earlier = ofState
