@@ -46,7 +46,7 @@ func (o Ownership) Owns(key string, count int) bool {
 // If the others had declared this node down, as in a partition, its return counts as a move of all
 // its keys: it is in to, and from has the members that probably owned the key meanwhile. Members
 // come back one after another, so this can happen more than once for a key, and the last time names
-// the best guess.
+// the best guess. It does not happen after a partition that has outlasted [swim.Config.ForgetAfter].
 func (o Ownership) Moved(before Ownership, key string, count int) (from, to []Member) {
 	old := before.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
 	current := o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)

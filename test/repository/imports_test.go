@@ -66,6 +66,7 @@ var rooms = []room{
 	{path: "test/implementations", ours: []string{".", "swim", "transport", "sim", "internal/dev", "memberlist", "mlwire"}, others: true},
 	{path: "cmd/selkie", ours: []string{".", "swim", "foca", "mlwire", "transport", "internal", "admin", "client", "prom", "leader", "presence"}, others: true},
 	{path: "lab", ours: []string{"swim", "sim", "internal/dev/mutate", "internal/explain", "internal/api/webui"}, others: true},
+	{path: "test/forgetting", ours: []string{".", "internal", "leader"}},
 	{path: "test/faults", ours: []string{".", "swim", "transport", "internal", "leader"}},
 	{path: "internal/tools/everyday/probe", ours: []string{".", "transport", "selkiehttp", "internal/dev"}},
 	{path: "test/heavy/browser", ours: []string{"internal/dev"}, others: true},
