@@ -94,6 +94,23 @@ func TestCompleteListingNeedsContactWithAnotherMember(t *testing.T) {
 	})
 }
 
+func TestCompleteListingWarnsWhileHalfOfTheMembersAreMissing(t *testing.T) {
+	inCutCluster(t, 4, func(t *testing.T, c cutCluster) {
+		const warning = "the listing may lack their writes"
+		assert.Must(t, c.nodes[3].Close())
+		awaitVerdicts()
+		c.wantSaid("", "map list m --complete", warning, false)
+
+		c.cutOff(2)
+		awaitVerdicts()
+		c.wantSaid("", "map list m --complete", warning, true)
+		c.wantSaid("", "map list --complete", warning, true)
+		c.wantSaid(rateBackup, "map import m", warning, false) // The import has its own warning.
+		backup, _ := c.mustRun("", "map list m --complete -o jsonl")
+		assert.Equal(t, "the backup", backup, rateBackup)
+	})
+}
+
 func TestCompleteListingNeedsNobodyAfterAllOthersHaveLeft(t *testing.T) {
 	inCutCluster(t, 2, func(t *testing.T, c cutCluster) {
 		assert.Must(t, c.nodes[1].Leave(t.Context()))

@@ -44,7 +44,7 @@ start of each value as it would be stored.
 
 Keys that the input lacks stay, unless you add --replace. An import is not atomic: readers
 see one write after another, and if it is interrupted, you can run it again.`,
-		Example: "  selkie map list settings --complete -o jsonl > settings.jsonl\n  selkie map import settings settings.jsonl --replace --dry-run",
+		Example: "  selkie map import settings settings.jsonl --replace --dry-run\n  selkie map import settings settings.jsonl --replace",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !flags.replace {

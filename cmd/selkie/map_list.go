@@ -26,9 +26,13 @@ lists what it has, with a warning.
 
 For a backup, add --complete. The agent then first compares its maps with those of another
 member. The command prints nothing and fails if the agent does not know its cluster, is
-still copying, or reaches none of the other members.`,
-		Example: "  selkie map list\n  selkie map list settings --complete -o jsonl > settings.new",
-		Args:    cobra.MaximumNArgs(1),
+still copying, or reaches none of the other members. It warns while at least half of the
+members are suspect or down. An empty map is not an error, so the example tests the file.`,
+		Example: `  selkie map list
+  (umask 077 && selkie map list settings --complete -o jsonl > settings.new) &&
+    test -s settings.new &&
+    mv settings.new "settings-$(date +%Y%m%d-%H%M%S).jsonl"`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return a.listMaps(c.Context(), mustBeComplete)
@@ -47,7 +51,7 @@ const listingTime = 2 * time.Minute
 func (a *app) listMaps(ctx context.Context, mustBeComplete bool) (err error) {
 	var all []client.Map
 	if mustBeComplete {
-		err = a.readComplete(ctx, "/api/v1/maps", &all)
+		err = a.readForBackup(ctx, "/api/v1/maps", &all)
 	} else {
 		err = a.readAndWarn(ctx, func() (err error) {
 			all, err = askPatiently(ctx, a, func(c *client.Client, ctx context.Context) ([]client.Map, error) {
@@ -83,7 +87,7 @@ func (a *app) entries(ctx context.Context, name string) ([]client.Entry, error) 
 func (a *app) listEntries(ctx context.Context, name string, mustBeComplete bool) (err error) {
 	var entries []client.Entry
 	if mustBeComplete {
-		err = a.readComplete(ctx, api.MapPath(name), &entries)
+		err = a.readForBackup(ctx, api.MapPath(name), &entries)
 	} else {
 		err = a.readAndWarn(ctx, func() (err error) {
 			entries, err = a.entries(ctx, name)
@@ -125,6 +129,22 @@ type incompleteError string
 
 func (e incompleteError) Error() string {
 	return fmt.Sprintf("the listing may be incomplete: %s\nask another agent, or leave out --complete if this one has the last copy", string(e))
+}
+
+// readForBackup is like readComplete, and warns if the agent may be on the smaller side of a
+// partition.
+func (a *app) readForBackup(ctx context.Context, path string, listing any) error {
+	if err := a.readComplete(ctx, path, listing); err != nil {
+		return err
+	}
+	members, err := a.members(ctx)
+	if err != nil {
+		return err
+	}
+	if describe.AttendanceOf(members).MayBeCutOff() {
+		a.warn("at least half of the members are suspect or down, so the listing may lack their writes")
+	}
+	return nil
 }
 
 // readComplete reads the listing at a path, after the agent has caught up with another member.

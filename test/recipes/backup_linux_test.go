@@ -19,7 +19,7 @@ func mapRecipe(t *testing.T, heading string) (first, second string) {
 func wantScriptEnding(t *testing.T, script, want string) {
 	t.Helper()
 	m := newMachines(t, "laptop 10.0.0.2")[0]
-	for _, program := range []string{"sh", "mv", "date", "sleep", "cat"} {
+	for _, program := range []string{"sh", "mv", "date", "sleep", "cat", "stat"} {
 		m.install("/bin/"+program, "/usr/bin/"+program)
 	}
 	m.write("/dev/null", "", 0o666)
@@ -28,7 +28,9 @@ func wantScriptEnding(t *testing.T, script, want string) {
 		selkie wait --ready
 		`+script)
 	c.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID // The agent ends with the shell.
-	output, err := c.CombinedOutput()
+	var output []byte
+	var err error
+	m.network.Do(func() { output, err = c.CombinedOutput() })
 	if err != nil || !strings.HasSuffix(string(output), want) {
 		t.Errorf("the recipe ends with %v, and prints:\n%s", err, output)
 	}
@@ -45,6 +47,34 @@ func TestBackupRecipeRestoresAMap(t *testing.T) {
 		selkie map set settings mistake 1
 		`+restore+`
 		echo result: $(selkie map list settings)`, "result: rate=100\n")
+}
+
+// The page cli.md has the examples of the commands' help.
+func TestBackupRecipesKeepOnlyPrivateFilesWithEntries(t *testing.T) {
+	t.Parallel()
+	export := regexp.MustCompile(`.*selkie map list .*>(.*&&\n)*.*\n`)
+	for _, page := range []string{"agent/maps.md", "production.md", "reference/cli.md"} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			recipes := export.FindAllString(shipped(t, "docs/"+page), -1)
+			if len(recipes) == 0 {
+				t.Fatal("the page has no recipe")
+			}
+			for _, recipe := range recipes {
+				wantScriptEnding(t, `umask 022
+					backup() {
+					`+strings.ReplaceAll(recipe, "/var/backups/", "")+`
+					}
+					backup || empty=fails
+					selkie map set settings rate 100
+					backup
+					(export SELKIE_ADMIN=unix:///tmp/absent.sock; backup) || unanswered=fails
+					test -s settings*.jsonl
+					echo empty $empty, unanswered $unanswered, mode $(stat -c %a settings*.jsonl), umask $(umask)`,
+					"empty fails, unanswered fails, mode 600, umask 0022\n")
+			}
+		})
+	}
 }
 
 func TestReaderOfAVersionWaitsIfItsNameArrivesFirst(t *testing.T) {
