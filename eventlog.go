@@ -25,6 +25,19 @@ func logEvent(log *slog.Logger, e Event) {
 	}
 }
 
+// logLateDepartures logs the members that were down, and that a draft lists as left. They get no
+// [EventLeft]. The protocol does not tell a removal from a departure that this node had missed.
+func logLateDepartures(log *slog.Logger, before *view, d *draft) {
+	for _, at := range d.changed {
+		old, _ := before.find(at)
+		current, _ := d.find(at)
+		if old.State == Down && current.State == Left {
+			// A removal can renew the identity, and then only the old record has the name.
+			log.Info(EventLeft.String(), logAttrs(old, "cause", "it was removed, or left while it was listed as down")...)
+		}
+	}
+}
+
 // logAttrs returns the attributes of a line about a member, followed by more. It shortens a long
 // name.
 func logAttrs(m Member, more ...any) []any {

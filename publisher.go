@@ -78,6 +78,7 @@ func (p *publisher) publish() bool {
 		p.departures = p.core.Stats().LateDepartures
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
+		logLateDepartures(p.loop.Log(), before, d)
 		d.tokens = d.tokens.among(d.all())
 		p.metadata.ForgetUnknown()
 	}

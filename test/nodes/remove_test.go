@@ -1,10 +1,12 @@
 package nodes
 
 import (
+	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -125,4 +127,41 @@ func TestAnotherClusterMayTakeTheAddressOfARemovedMember(t *testing.T) {
 		wantRemoved(t, gone, nodes[:2]...)
 		nodetest.WantStates(t, stranger, selkie.Alive, 1)
 	})
+}
+
+func loggingInto(text *strings.Builder) func(*selkie.Config) {
+	return func(c *selkie.Config) { c.Log = slog.New(slog.NewTextHandler(text, nil)) }
+}
+
+func TestEachMemberLogsARemovalOnceWithTheName(t *testing.T) {
+	t.Parallel()
+	for name, tags := range map[string]map[string]string{
+		"after a crash":               nil,
+		"after an unfinished restart": {servicetag.Restarting: "2000-01-01T00:00:00Z"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				network, seeds := nodetest.NewSimulatedLAN(), nodetest.Seeds("10.0.0.1:1")
+				var own, other strings.Builder
+				remover := nodetest.Start(t, network, "10.0.0.1:1", loggingInto(&own))
+				nodetest.Start(t, network, "10.0.0.2:1", seeds, loggingInto(&other))
+				gone := nodetest.Start(t, network, "10.0.0.3:1", seeds, named("web-3"))
+				assert.Must(t, gone.SetTags(tags))
+				time.Sleep(time.Minute)
+				id := gone.Self().ID
+				assert.Must(t, gone.Close())
+				time.Sleep(2 * time.Minute)
+
+				assert.Must(t, remover.Remove(id))
+				time.Sleep(3 * time.Minute)
+				synctest.Wait()
+				const removed = "msg=removed member=10.0.0.3:1 name=web-3"
+				const left = `msg=left member=10.0.0.3:1 name=web-3 cause="it was removed`
+				assert.Equal(t, "removals in the remover's log", strings.Count(own.String(), removed), 1)
+				assert.Equal(t, "departures in the remover's log", strings.Count(own.String(), left), 1)
+				assert.Equal(t, "departures in the other log", strings.Count(other.String(), left), 1)
+			})
+		})
+	}
 }
