@@ -204,3 +204,25 @@ func BenchmarkAgentMemory(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkFlappingServiceMemory measures an agent with 120 services, one of which fails and
+// recovers until the histories are full.
+func BenchmarkFlappingServiceMemory(b *testing.B) {
+	const services, failures = 120, 1100
+	for b.Loop() {
+		r := newMemoryRig(b)
+		var s selkie.Service
+		for i := range uint16(services) {
+			s = selkie.Service{Name: fmt.Sprint("service-", i), Addr: netip.AddrPortFrom(netip.Addr{}, 1000+i)}
+			assert.Must(b, r.api.Register(b.Context(), s, time.Hour))
+		}
+		r.report("idle")
+		for range failures {
+			for _, failure := range []string{"timeout", ""} {
+				s.Failure = failure
+				assert.Must(b, r.api.Register(b.Context(), s, time.Hour))
+			}
+		}
+		r.report("flapped")
+	}
+}

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -51,6 +52,7 @@ func (a *Activity) Note(now time.Time, m Member) {
 		a.members = make(map[string]Member)
 		a.services = make(map[string]Tally)
 	}
+	m.Services = cloneOffers(m.Services)
 	a.members[m.Addr] = m
 	if m.Drained == "" && len(m.Services) == 0 {
 		delete(a.members, m.Addr)
@@ -67,6 +69,17 @@ func (a *Activity) Note(now time.Time, m Member) {
 		}
 	}
 	a.recount(before.Services, m.Services, now)
+}
+
+// cloneOffers copies offers with their names and reasons. Those are substrings of a member's
+// metadata, and would keep each old version of it in memory.
+func cloneOffers(offers []Offer) []Offer {
+	clones := slices.Clone(offers)
+	for i, o := range offers {
+		clones[i].Name = strings.Clone(o.Name)
+		clones[i].Unusable = strings.Clone(o.Unusable)
+	}
+	return clones
 }
 
 func (p period) continues(other period) bool {

@@ -213,7 +213,8 @@ func (l *EventLog) append(kind string, about client.MemberRef, event any) {
 	if err != nil {
 		panic(err) // it has only fields that can be written
 	}
-	e := Event{number: l.next, Kind: kind, Addr: about.Addr, Name: about.Name, Data: data}
+	name := strings.Clone(about.Name) // A substring would keep all of the member's tags in memory.
+	e := Event{number: l.next, Kind: kind, Addr: about.Addr, Name: name, Data: data}
 	l.next++
 	l.kept.Add(e)
 	for _, listener := range l.listeners {
