@@ -64,6 +64,17 @@ func (p *publisher) checkGone(id ID, verb string) error {
 	return nil
 }
 
+// haveAllLeft reports whether all other members have left, apart from those that were taken off
+// the list and so cannot be removed. It reads the core, because the view lags behind a removal.
+func (p *publisher) haveAllLeft() bool {
+	for m := range p.core.Known() {
+		if m.State != Left && p.forgotten[m.ID.Addr()] != m.ID {
+			return false
+		}
+	}
+	return true
+}
+
 // unlist removes members that are down or have left from the view, although the core still has
 // their records.
 func (p *publisher) unlist(ids []ID) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -40,6 +41,22 @@ type cluster struct {
 	dir     string
 	voters  []string
 	members map[machine]member // members has those that run.
+}
+
+// inGroup runs a test in virtual time, with a cluster whose voters have begun to grant leases.
+func inGroup(t *testing.T, size machine, voters []string, test func(*testing.T, *cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{
+			t: t, network: nodetest.NewSimulatedLAN(), dir: t.TempDir(),
+			voters: voters, members: map[machine]member{},
+		}
+		defer func() { c.powerOff(c.running()...) }()
+		for at := range size {
+			c.start(at, at.String(), 0)
+		}
+		time.Sleep(40 * time.Second) // A new group grants nothing for 30 seconds.
+		test(t, c)
+	})
 }
 
 func (c *cluster) running() []machine { return slices.Sorted(maps.Keys(c.members)) }

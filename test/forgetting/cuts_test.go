@@ -95,3 +95,17 @@ func TestOnlyTheLastRemovalEndsAnIsolation(t *testing.T) {
 		})
 	}
 }
+
+func TestAMemberThatIsNoLongerListedNeedNotBeRemoved(t *testing.T) {
+	t.Parallel()
+	nodetest.OnSimulatedLAN(t, 4, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+		survivor := nodes[0]
+		nodetest.Cut(network, simnet.UDP|simnet.TCP, nodetest.Around(parttest.Addr(0)))
+		time.Sleep(3 * time.Minute)
+		assert.Must(t, survivor.Forget(nodes[1].Self().ID))
+		assert.Must(t, survivor.Remove(nodes[2].Self().ID))
+		assert.Equal(t, "ready before the last removal", survivor.Ready() == nil, false)
+		assert.Must(t, survivor.Remove(nodes[3].Self().ID))
+		assert.Must(t, survivor.Ready())
+	})
+}

@@ -3,7 +3,6 @@ package forgetting
 import (
 	"maps"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/api/server"
@@ -63,21 +62,12 @@ func TestNothingGetsWorseOnceMembersAreForgotten(t *testing.T) {
 	for _, h := range histories {
 		t.Run(h.name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, h.run)
+			inGroup(t, h.size, h.voters, h.run)
 		})
 	}
 }
 
-func (h history) run(t *testing.T) {
-	c := &cluster{
-		t: t, network: nodetest.NewSimulatedLAN(), dir: t.TempDir(),
-		voters: h.voters, members: map[machine]member{},
-	}
-	defer func() { c.powerOff(c.running()...) }()
-	for at := range h.size {
-		c.start(at, at.String(), 0)
-	}
-	time.Sleep(40 * time.Second) // A new group grants nothing for 30 seconds.
+func (h history) run(t *testing.T, c *cluster) {
 	assert.Must(t, c.first().Map("settings").Set("early", nil))
 	assert.Must(t, c.first().Sync(t.Context()))
 
