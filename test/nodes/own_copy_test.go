@@ -37,19 +37,21 @@ func TestOnlyAMemberWithAFinishedCopyGoesOnWithoutItsSource(t *testing.T) {
 		}
 		return size, nil
 	}
+	damage := func(path string) error { return os.WriteFile(path, []byte(strings.Repeat("noise", 100)), 0o600) }
 	for _, c := range []struct {
-		name      string
-		runs      []time.Duration // The member has run for these times before. A copy takes 5 s.
-		hooks     testhook.Hooks
-		isDamaged bool
-		goesOn    bool
+		name   string
+		runs   []time.Duration // The member has run for these times before. A copy takes 5 s.
+		hooks  testhook.Hooks
+		spoil  func(mapsFile string) error
+		goesOn bool
 	}{
 		{name: "finished", runs: []time.Duration{20 * time.Second}, goesOn: true},
 		{name: "finished before a short run", runs: []time.Duration{20 * time.Second, 0}, goesOn: true},
 		{name: "interrupted", runs: []time.Duration{2 * time.Second}},
 		{name: "interrupted twice", runs: []time.Duration{time.Second, time.Second}},
 		{name: "not saved", runs: []time.Duration{20 * time.Second}, hooks: testhook.Hooks{Write: refuseMaps}},
-		{name: "damaged", runs: []time.Duration{20 * time.Second}, isDamaged: true},
+		{name: "damaged", runs: []time.Duration{20 * time.Second}, spoil: damage},
+		{name: "deleted", runs: []time.Duration{20 * time.Second}, spoil: os.Remove},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -74,8 +76,8 @@ func TestOnlyAMemberWithAFinishedCopyGoesOnWithoutItsSource(t *testing.T) {
 					time.Sleep(run)
 					n.Close()
 				}
-				if c.isDamaged {
-					assert.Must(t, os.WriteFile(filepath.Join(dir, "maps"), []byte(strings.Repeat("noise", 100)), 0o600))
+				if c.spoil != nil {
+					assert.Must(t, c.spoil(filepath.Join(dir, "maps")))
 				}
 				time.Sleep(time.Minute)
 				fill(t, source.Map("late"), 50, 10_000)

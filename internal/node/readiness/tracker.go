@@ -290,7 +290,7 @@ func (r *Tracker) WhyMapsAreLate(now time.Time, isSilent func(swim.ID) bool) str
 	case lost != swim.ID{} && !r.machine.Standing().HasMaps():
 		return fmt.Sprintf("this member waits for the maps of %v, which does not answer there: "+
 			"start it again, correct the address that it advertises, "+
-			"or give up its maps with 'selkie remove %[1]v' once it is down", lost.Addr())
+			"or give up its maps with 'selkie remove %[1]v' once it is down; if it is not listed, restart this member first", lost.Addr())
 	case awaited != swim.ID{} && !r.cfg.Problems.Has(now, problem.NoSeed):
 		return fmt.Sprintf("this member does not start a cluster while the member at %v is still looking for one: "+
 			"the problems of that member name the cause", awaited.Addr())

@@ -22,7 +22,8 @@ func (c firstCopy) isSaved(maps *mapsFile) bool {
 // RestoreCopy takes over the mark of a saved state, and reports whether the maps that were loaded
 // with it are a finished copy.
 func (s *Dir) RestoreCopy(saved *statefile.State) bool {
-	s.firstCopy.isFinished = !saved.LacksMaps && !s.maps.wasSetAside
+	isLost := s.maps.wasSetAside || (saved.HasMapsFile && !s.maps.exists())
+	s.firstCopy.isFinished = !saved.LacksMaps && !isLost
 	return s.firstCopy.isFinished
 }
 

@@ -91,6 +91,12 @@ func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
 	}
 }
 
+// exists reports whether the file was loaded or has been written. Empty maps need no file.
+func (f *mapsFile) exists() bool {
+	saved, _ := f.journal.Progress()
+	return saved > 0
+}
+
 // unmigrated returns the maps of the saved state, until they are in the journal.
 func (f *mapsFile) unmigrated() []byte {
 	if saved, _ := f.journal.Progress(); saved >= f.imported {
