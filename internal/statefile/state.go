@@ -30,8 +30,8 @@ type State struct {
 	// LacksMaps says that the node had not yet copied and saved the maps of its cluster. Releases
 	// before 0.8.0 neither write nor read it.
 	LacksMaps bool `json:"lacks_maps,omitempty"`
-	// HasMapsFile tells a lost file of maps from one that was never needed. It is as new as LacksMaps.
-	HasMapsFile bool `json:"has_maps_file,omitempty"`
+	// HasJournal tells a lost file of maps from one that was never needed. It is as new as LacksMaps.
+	HasJournal bool `json:"has_journal,omitempty"`
 }
 
 type member struct {

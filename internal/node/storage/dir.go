@@ -228,7 +228,7 @@ func (s *Dir) snapshot() (write func() error) {
 	progress := s.firstCopy
 	return func() error {
 		state.LacksMaps = !progress.isSaved(s.maps)
-		state.HasMapsFile = s.maps.exists()
+		state.HasJournal = s.maps.exists()
 		return s.write(state, number)
 	}
 }

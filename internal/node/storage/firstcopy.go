@@ -22,7 +22,7 @@ func (c firstCopy) isSaved(maps *mapsFile) bool {
 // RestoreCopy takes over the mark of a saved state, and reports whether the maps that were loaded
 // with it are a finished copy.
 func (s *Dir) RestoreCopy(saved *statefile.State) bool {
-	isLost := s.maps.wasSetAside || (saved.HasMapsFile && !s.maps.exists())
+	isLost := s.maps.wasSetAside || (saved.HasJournal && !s.maps.exists())
 	s.firstCopy.isFinished = !saved.LacksMaps && !isLost
 	return s.firstCopy.isFinished
 }
