@@ -121,7 +121,7 @@ func (g *agent) run(ctx context.Context) error {
 		return g.set.rephrase(err)
 	}
 	defer g.node.Close()
-	if err := g.leases.start(g.node, g.started.group, g.announcer, g.log); err != nil {
+	if err := g.leases.start(g.node, g.started.group); err != nil {
 		return errors.Join(err, g.leave(context.WithoutCancel(ctx), false))
 	}
 	defer keepHistory(&g.events.History, g.set.dataDir, g.log)()
@@ -208,6 +208,7 @@ func (g *agent) prepareServices(cfg *selkie.Config) error {
 	g.announcer = newAnnouncer(g.started.drainedServices, g.log)
 	g.services = newServiceSet(g.announcer, g.log)
 	g.registry = newRegistry(g.announcer, g.started.advertised.Addr(), g.log)
+	g.leases.prepare(g.announcer, g.log)
 	instances := g.inheritServices()
 	if err := g.offer(g.started); err != nil {
 		return err

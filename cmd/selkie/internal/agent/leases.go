@@ -13,24 +13,29 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// A leaseService connects the agent to the Raft group that grants leases. It stays zero if the wire
-// format does not support leases. It is safe for concurrent use.
+// A leaseService connects the agent to the Raft group that grants leases. It has no group if the
+// wire format does not support leases. It is safe for concurrent use.
 type leaseService struct {
 	group        *leader.Group
 	local        *localLeases
 	log          *slog.Logger
 	isConfigured bool // The agent has --voters or --may-vote.
 	closing      sync.Once
+	offering     []savedLease // offering has the leases that had services when close was called.
+}
+
+// prepare lets the services of leases be offered before the node starts. It must precede start.
+func (s *leaseService) prepare(a *announcer, log *slog.Logger) {
+	s.local = newLocalLeases(func(services []selkie.Service) { a.update(leased, services) }, log)
+	s.log = log
 }
 
 // start joins the group, unless the wire format of the node has no leases.
-func (s *leaseService) start(node *selkie.Node, cfg leader.Config, a *announcer, log *slog.Logger) (err error) {
+func (s *leaseService) start(node *selkie.Node, cfg leader.Config) (err error) {
 	if node.Wire().Foreign() {
 		return nil
 	}
-	cfg.Logger = log
-	s.local = newLocalLeases(func(services []selkie.Service) { a.update(leased, services) }, log)
-	s.log = log
+	cfg.Logger = s.log
 	s.isConfigured = cfg.Dir != "" || len(cfg.Voters) > 0
 	if s.group, err = leader.Start(node, cfg); err != nil {
 		return fmt.Errorf("this agent cannot take part in leases: %w", err)
@@ -47,7 +52,7 @@ func (s *leaseService) close(limit time.Duration) {
 	s.closing.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
-		s.local.close()
+		s.offering = s.local.close()
 		if err := s.group.Close(ctx); err != nil {
 			s.log.Warn("the duties of this voter were not handed over: start it again, or raise --leave-timeout", "error", err)
 		}

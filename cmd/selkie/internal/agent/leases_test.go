@@ -89,7 +89,8 @@ func (r *leaseRig) start(t *testing.T, network *mem.Network, i int, args ...stri
 	})
 	g.announcer = newAnnouncer(nil, g.log)
 	g.announcer.attach(g.node)
-	assert.Must(t, g.leases.start(g.node, g.started.group, g.announcer, slog.New(slog.NewTextHandler(&r.logged, nil))))
+	g.leases.prepare(g.announcer, slog.New(slog.NewTextHandler(&r.logged, nil)))
+	assert.Must(t, g.leases.start(g.node, g.started.group))
 	t.Cleanup(func() { g.leases.close(time.Second) })
 	g.tags, g.services = newTagStore(nil, g.node), newServiceSet(g.announcer, g.log)
 	g.drainer = &drainer{node: g.node, recheck: g.services.recheck, log: g.log}
@@ -344,7 +345,7 @@ func TestClusterWithoutVotersShowsNothingAboutLeases(t *testing.T) {
 func TestAgentWithoutAGroupRefusesLeases(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, node *selkie.Node) {
 		r := &leaseRig{agent: &agent{node: node, set: newSettings(), keys: &keyring{}}}
-		assert.Must(t, r.leases.start(node, leader.Config{}, nil, nil))
+		assert.Must(t, r.leases.start(node, leader.Config{}))
 		r.server = r.handler(false, ampleFiles)
 		wantTexts(t, r.request("GET", "/api/v1/leader", ""), "501 ", "foca")
 		wantTexts(t, r.request("POST", "/api/v1/leases/job", `{"holder":"a"}`), "501 ", "foca")

@@ -37,6 +37,10 @@ type heldLease struct {
 	givesWay  bool // The holder has been asked to shut down, which a resume cannot undo.
 }
 
+// isGranted reports whether this process has seen the voters grant or renew the lease. Otherwise
+// the record is inherited from before a restart, and only keeps the services offered.
+func (h *heldLease) isGranted() bool { return !h.began.IsZero() }
+
 // An ending is the reason why a lease is over.
 type ending string
 
@@ -79,9 +83,12 @@ func (t *localLeases) grant(lease, holder string, g leader.Grant, services []sel
 	}
 	current := t.held[lease]
 	if current == nil {
-		current = &heldLease{holder: holder, token: g.Token, began: time.Now()}
+		current = &heldLease{holder: holder, token: g.Token}
 		current.timer = time.AfterFunc(g.ValidFor, func() { t.expire(lease) })
 		t.held[lease] = current
+	}
+	if !current.isGranted() {
+		current.began = time.Now()
 		t.log.Info("lease granted", "lease", lease, "holder", leader.WithoutSecret(holder), "token", g.Token)
 	}
 	current.expires = time.Now().Add(g.ValidFor)
@@ -132,7 +139,7 @@ func (t *localLeases) isHeldBy(lease, holder string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	current := t.held[lease]
-	return current != nil && current.holder == holder
+	return current != nil && current.holder == holder && current.isGranted()
 }
 
 // end records that a holder's lease is over, if it was held through this agent.
@@ -184,6 +191,9 @@ func (t *localLeases) remove(lease string) *heldLease {
 }
 
 func (t *localLeases) logEnd(lease string, ended *heldLease, why ending) {
+	if !ended.isGranted() {
+		return
+	}
 	attrs := []any{"lease", lease, "holder", leader.WithoutSecret(ended.holder), "token", ended.token, "held", ended.lasted.Round(time.Millisecond)}
 	if why == released {
 		t.log.Info("lease released", attrs...)
@@ -213,21 +223,27 @@ func (t *localLeases) list() map[string]bool {
 	for lease := range t.waiting {
 		leases[lease] = false
 	}
-	for lease := range t.held {
-		leases[lease] = true
+	for lease, current := range t.held {
+		if current.isGranted() {
+			leases[lease] = true
+		}
 	}
 	return leases
 }
 
 // close stops the timers. The services stay, because their holders keep their leases if the agent
-// is back in time.
-func (t *localLeases) close() {
+// is back in time. It returns the leases that have services.
+func (t *localLeases) close() (offering []savedLease) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.isClosed = true
 	for lease, current := range t.held {
 		current.timer.Stop()
 		t.log.Info("a lease is lost unless this agent is back in time", "lease", lease, "holder", leader.WithoutSecret(current.holder), "token", current.token)
+		if len(current.services) > 0 {
+			offering = append(offering, savedLeaseOf(lease, current))
+		}
 	}
 	clear(t.held)
+	return offering
 }

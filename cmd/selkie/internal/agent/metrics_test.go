@@ -70,7 +70,8 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	assert.Must(t, node.Offer(nodetest.Web))
 	w := httptest.NewRecorder()
 	var leases leaseService
-	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}, nil, slog.New(slog.DiscardHandler)))
+	leases.prepare(nil, slog.New(slog.DiscardHandler))
+	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}))
 	defer leases.close(time.Second)
 	metricsHandler(node, nil, (&agent{keys: keys}).problems, uncheckedCollector(keys.collectMetrics), uncheckedCollector(leases.collectMetrics), healthCollector(func() explain.Health { return explain.Health{} }), newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {

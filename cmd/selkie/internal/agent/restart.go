@@ -33,6 +33,7 @@ type handover struct {
 	Time       time.Time      `json:"time"`
 	Configured []savedService `json:"configured"`
 	Registered []savedService `json:"registered"`
+	Leased     []savedLease   `json:"leased,omitempty"`
 }
 
 type savedService struct {
@@ -84,8 +85,8 @@ func removeHandover(dir string) error {
 	return nil
 }
 
-// inheritServices gives the configured services their state from before the restart, and returns
-// those registered via the API.
+// inheritServices gives the configured and leased services their state from before the restart, and
+// returns those registered via the API.
 func (g *agent) inheritServices() (instances []savedService) {
 	h, err := loadHandover(g.set.dataDir)
 	if err != nil {
@@ -95,6 +96,9 @@ func (g *agent) inheritServices() (instances []savedService) {
 		if s, ok := saved.service(); ok {
 			g.services.inherit(s)
 		}
+	}
+	for _, saved := range h.Leased {
+		g.leases.local.inherit(saved, h.Time)
 	}
 	return h.Registered
 }
@@ -125,13 +129,16 @@ func (g *agent) announceRestart() {
 	time.Sleep(spreadTime)
 }
 
-func (g *agent) saveHandover() error {
+func (g *agent) saveHandover(leases []savedLease) error {
 	h := handover{Time: time.Now(), Registered: g.registry.saved()}
+	if g.set.dataDir != "" { // The warning below is not about leases, whose services return by themselves.
+		h.Leased = leases
+	}
 	for _, s := range g.announcer.servicesOf(configured) {
 		h.Configured = append(h.Configured, savedServiceOf(s, 0))
 	}
 	switch {
-	case len(h.Configured)+len(h.Registered) == 0:
+	case len(h.Configured)+len(h.Registered)+len(h.Leased) == 0:
 		return nil
 	case g.set.dataDir == "":
 		g.log.Warn("without --data-dir, the next start has no registered instances and no results of health checks")

@@ -32,7 +32,7 @@ func preparedAgent(t *testing.T, dir string) (*agent, map[string]string) {
 func TestANodeStartsWithTheInstancesOfARecentRestartOnly(t *testing.T) {
 	dir := t.TempDir()
 	g, fresh := preparedAgent(t, dir)
-	assert.Must(t, errors.Join(g.registry.register(web(2, "full"), time.Hour), g.saveHandover()))
+	assert.Must(t, errors.Join(g.registry.register(web(2, "full"), time.Hour), g.saveHandover(nil)))
 	g, tags := preparedAgent(t, dir)
 	assert.Equal(t, "tags", tags, map[string]string{"selkie.service.web": "0.0.0.0:1", "selkie.instance.web.2": "0.0.0.0:2 full"})
 	assert.Equal(t, "TTL", g.registry.saved()[0].TTLSeconds, 3600)

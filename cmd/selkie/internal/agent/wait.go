@@ -108,7 +108,7 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 		err = exit.Errorf(exit.Failed, "some members may not know that this one left: %w", err)
 	}
 	if isRestart {
-		err = errors.Join(err, g.saveHandover())
+		err = errors.Join(err, g.saveHandover(g.leases.offering))
 	}
 	return err
 }
@@ -123,5 +123,5 @@ func (g *agent) leaveForMove(m *move) error {
 	g.leases.close(patience / 2)
 	_ = g.node.Leave(ctx) // It fails if the address of the member is the one that is gone.
 	reason := fmt.Errorf("%s: the address has changed from %v to %v, so the agent exits to be started again", m.setting, m.from, m.to)
-	return errors.Join(reason, g.saveHandover())
+	return errors.Join(reason, g.saveHandover(nil))
 }

@@ -1,0 +1,55 @@
+package agent
+
+import (
+	"time"
+
+	"github.com/selkie-go/selkie/internal/api"
+)
+
+// This file keeps the services of held leases offered through a restart of the agent, because a
+// holder's next renewal may be seconds away.
+
+// A savedLease is a lease with services that was held when the agent left. It grants nothing.
+type savedLease struct {
+	Lease    string         `json:"lease"`
+	Holder   string         `json:"holder"` // Holder includes the hash of the secret.
+	Token    uint64         `json:"token"`
+	Expires  time.Time      `json:"expires"`
+	GivesWay bool           `json:"gives_way,omitempty"`
+	Services []savedService `json:"services"`
+}
+
+func savedLeaseOf(lease string, held *heldLease) savedLease {
+	saved := savedLease{
+		Lease: lease, Holder: held.holder, Token: held.token, GivesWay: held.givesWay,
+		Expires: time.Now().Add(time.Until(held.expires)), // The wall clock may have been stepped.
+	}
+	for _, s := range held.services {
+		saved.Services = append(saved.Services, savedServiceOf(s, 0))
+	}
+	return saved
+}
+
+// inherit offers the services of a lease until it expires, or until its holder renews or releases
+// it. A clock that was set back since savedAt does not add to the time that remained then.
+func (t *localLeases) inherit(saved savedLease, savedAt time.Time) {
+	remaining := min(time.Until(saved.Expires), saved.Expires.Sub(savedAt), api.MaxLeaseTTL)
+	if remaining <= 0 {
+		return
+	}
+	held := &heldLease{
+		holder: saved.Holder, token: saved.Token, givesWay: saved.GivesWay,
+		expires: time.Now().Add(remaining),
+	}
+	for _, savedService := range saved.Services {
+		if s, ok := savedService.service(); ok {
+			s.Token = saved.Token
+			held.services = append(held.services, s)
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	held.timer = time.AfterFunc(remaining, func() { t.expire(saved.Lease) })
+	t.held[saved.Lease] = held
+	t.offerAll()
+}

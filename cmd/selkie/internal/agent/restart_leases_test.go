@@ -1,0 +1,109 @@
+package agent
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/leader"
+)
+
+var (
+	grantOfJob    = leader.Grant{Token: 7, ValidFor: 4 * time.Second}
+	servicesOfJob = []selkie.Service{web(2, "")}
+)
+
+// withHolder runs a test in virtual time, with an agent whose client has just got a lease.
+func withHolder(t *testing.T, test func(*testing.T, *agent)) {
+	synctest.Test(t, func(t *testing.T) {
+		g, _ := preparedAgent(t, t.TempDir())
+		g.leases.local.grant("job", "ann", grantOfJob, servicesOfJob)
+		test(t, g)
+	})
+}
+
+// restarted returns the successor of an agent, and the tags with which its node would start.
+func restarted(t *testing.T, g *agent, absence time.Duration) (*agent, map[string]string) {
+	assert.Must(t, g.saveHandover(g.leases.local.close()))
+	time.Sleep(absence)
+	return preparedAgent(t, g.set.dataDir)
+}
+
+func wantLeasedOffers(t *testing.T, g *agent, when string, count int) {
+	t.Helper()
+	synctest.Wait()
+	assert.Equal(t, "leased offers "+when, len(g.announcer.servicesOf(leased)), count)
+}
+
+func TestRestartsKeepALeasedServiceUntilItsExpiryAndGrantNothing(t *testing.T) {
+	withHolder(t, func(t *testing.T, g *agent) {
+		before := g.announcer.addTo(nil, "")
+		g, _ = restarted(t, g, time.Second)
+		g, tags := restarted(t, g, time.Second)
+		log := assert.BookOf(g.log, slog.LevelInfo)
+		assert.Equal(t, "the first tags", tags, before)
+		assert.Equal(t, "leases that count as held", len(g.leases.local.list()), 0)
+		assert.Equal(t, "exempt from a drain", g.leases.local.isHeldBy("job", "ann"), false)
+
+		time.Sleep(2*time.Second - 1)
+		wantLeasedOffers(t, g, "before the expiry", 1)
+		time.Sleep(1)
+		wantLeasedOffers(t, g, "at the expiry", 0)
+		log.Want(t)
+	})
+}
+
+func TestALateRestartOffersNoLeasedService(t *testing.T) {
+	withHolder(t, func(t *testing.T, g *agent) {
+		g, _ = restarted(t, g, grantOfJob.ValidFor)
+		wantLeasedOffers(t, g, "after the restart", 0)
+	})
+}
+
+func TestAClockThatWasSetBackDoesNotProlongALeasedService(t *testing.T) {
+	withHolder(t, func(t *testing.T, g *agent) {
+		const step = 20 * time.Second
+		saved := g.leases.local.close()[0]
+		saved.Expires = saved.Expires.Add(step)
+		g, _ = preparedAgent(t, t.TempDir())
+		g.leases.local.inherit(saved, time.Now().Add(step))
+		wantLeasedOffers(t, g, "at first", 1)
+		time.Sleep(grantOfJob.ValidFor)
+		wantLeasedOffers(t, g, "after the time that remained", 0)
+	})
+}
+
+func TestARenewalTakesOverAnInheritedService(t *testing.T) {
+	withHolder(t, func(t *testing.T, g *agent) {
+		g, _ = restarted(t, g, 3*time.Second)
+		log := assert.BookOf(g.log, slog.LevelInfo)
+		g.leases.local.grant("job", "ann", grantOfJob, servicesOfJob)
+		time.Sleep(3 * time.Second)
+		wantLeasedOffers(t, g, "after the saved expiry", 1)
+		assert.Equal(t, "leases", g.leases.local.list(), map[string]bool{"job": true})
+		log.Want(t, "lease granted")
+	})
+}
+
+func TestOnlyItsHolderEndsAnInheritedServiceEarly(t *testing.T) {
+	withHolder(t, func(t *testing.T, g *agent) {
+		g, _ = restarted(t, g, time.Second)
+		g.leases.local.end("job", "ben", regranted)
+		wantLeasedOffers(t, g, "after a standby was refused", 1)
+		g.leases.local.release("job", "ann")(nil)
+		wantLeasedOffers(t, g, "after the release", 0)
+	})
+}
+
+func TestAHolderThatGivesWayStaysDrainedThroughARestart(t *testing.T) {
+	withHolder(t, func(t *testing.T, g *agent) {
+		g.leases.local.noteGivingWay("job", grantOfJob.Token, true)
+		g, _ = restarted(t, g, time.Second)
+		g.leases.local.grant("job", "ann", grantOfJob, servicesOfJob)
+		assert.Equal(t, "the failure", g.announcer.servicesOf(leased)[0].Failure, servicetag.GivingWay)
+	})
+}
