@@ -45,16 +45,18 @@ func (c *leaseCluster) mustRun(agent int, script string) {
 	}
 }
 
-// The server needs longer to shut down than an eviction would allow.
+// The server needs longer to shut down than an eviction would allow, and dies of a second SIGTERM.
 func deploySlowServer(t *testing.T, c *leaseCluster) {
 	const lead = "exec selkie lead web --service web=8080 -- "
-	holder := c.shell(victimAgent, lead+`sh -c 'trap "sleep 5; touch clean; exit" TERM; echo serving; sleep 600 & wait'`)
+	holder := c.shell(victimAgent, lead+`sh -c 'trap "trap - TERM; echo stopping; sleep 5; touch clean; exit" TERM; echo serving; sleep 600 & wait'`)
 	holder.await("serving")
 	standby := c.shell(calmAgent, lead+`sh -ec 'test -e clean; echo serving; exec sleep 600'`)
 	standby.await("waiting for the lease")
 
 	guide := clitest.MustRead(t, "../../docs/agent/services.md")
 	c.mustRun(victimAgent, part(t, guide, `^(selkie drain --service web .*) && sleep`))
+	holder.await("stopping")
+	holder.Signal(syscall.SIGTERM) // The recipe restarts the job.
 	assert.Equal(t, "the exit code of the drained holder", holder.Wait().ExitCode(), exit.LeaseLost)
 	restarted := c.shell(victimAgent, lead+"sleep 600")
 	c.mustRun(victimAgent, part(t, guide, `^(selkie resume --service web .*) && sleep`))

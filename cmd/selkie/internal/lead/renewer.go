@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 )
 
@@ -17,6 +18,8 @@ type renewer struct {
 	taken   bool         // it was lost before its deadline, so the watchdog may not have known
 	killed  bool
 	asked   time.Time // when a drain first asked the command to stop, or zero
+
+	messages sync.WaitGroup // messages has the goroutine of announceShutdown.
 }
 
 // stopTime is how long a command keeps its lease after a drain has asked it to stop. It is the
@@ -98,6 +101,15 @@ func (r *renewer) accept(answer renewal) {
 		r.grant = answer.grant
 		r.dog.send(order{Grant: &answer.grant})
 	}
+}
+
+// announceShutdown says that a drain is ending the command. It does not wait for the output,
+// because a slow reader must not delay the renewals.
+func (r *renewer) announceShutdown() {
+	r.messages.Go(func() {
+		r.say("selkie: the command is shutting down, and keeps the lease %s for up to %.0f seconds: %v",
+			r.lease.Name(), stopTime.Seconds(), errDrained)
+	})
 }
 
 func (r *renewer) kill() {

@@ -144,6 +144,9 @@ func (s *supervisor) obey(o order) {
 			s.givesWay = true
 			s.terminate()
 		}
+	case o.Signal == syscall.SIGTERM && s.givesWay && !s.isStopping:
+		// The drain has sent this signal already, and many servers die at once of a second.
+		s.isStopping = true
 	case o.Signal != 0 && s.grant.Deadline.left() > 0:
 		s.isStopping = s.isStopping || o.Signal == syscall.SIGTERM || o.Signal == syscall.SIGQUIT
 		s.signal(o.Signal)

@@ -70,6 +70,7 @@ func (t *tenure) hold(dog watcher, signals <-chan os.Signal) (outcome, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	r, minimum := renewer{tenure: t, dog: dog}, time.After(t.options.Hold)
+	defer r.messages.Wait()
 	dog.send(order{Grant: new(t.grant)})
 	end, wasAskedToEnd := r.renewUntilTheEnd(ctx, signals)
 	loss := r.loss(end)
@@ -88,7 +89,11 @@ func (r *renewer) renewUntilTheEnd(ctx context.Context, signals <-chan os.Signal
 			wasAskedToEnd = wasAskedToEnd || asksToEnd(s)
 			r.dog.send(order{Signal: s.(syscall.Signal)})
 		case answer := <-r.pending:
+			wasAsked := !r.asked.IsZero()
 			r.accept(answer)
+			if !wasAsked && !r.asked.IsZero() {
+				r.announceShutdown()
+			}
 		case <-r.wake():
 		case end := <-r.dog.ended():
 			return end, wasAskedToEnd

@@ -38,6 +38,8 @@ type scene struct {
 	leftover, immortal bool
 	signals            chan os.Signal
 	options            Options
+	// outputTime is how long it takes to print a message.
+	outputTime time.Duration
 
 	began          time.Time
 	orders         chan order
@@ -61,7 +63,7 @@ func (s *scene) play(ctx context.Context) (int, error) {
 		s.end <- supervise("job", s.start, s.orders)
 	}()
 	defer close(s.orders)
-	t := &tenure{lease: s, options: s.options, say: func(format string, args ...any) { s.said = append(s.said, fmt.Sprintf(format, args...)) }}
+	t := &tenure{lease: s, options: s.options, say: s.say}
 	err := t.acquire(ctx)
 	if err == nil {
 		_, err = t.hold(s, s.signals)
@@ -70,6 +72,13 @@ func (s *scene) play(ctx context.Context) (int, error) {
 		return coded.Code, err
 	}
 	return exit.Done, err
+}
+
+func (s *scene) say(format string, args ...any) {
+	time.Sleep(s.outputTime)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.said = append(s.said, fmt.Sprintf(format, args...))
 }
 
 // note records the first event of each kind.
@@ -450,6 +459,35 @@ func TestProcessesThatAreLeftBehindMayFinishOrAreReported(t *testing.T) {
 				assert.Must(t, err)
 				assert.Equal(t, "events", strings.Join(s.events, ", "), c.events)
 				assert.Equal(t, "warnings", len(s.said), c.warnings)
+			})
+		})
+	}
+}
+
+func TestADrainStandsForTheFirstSIGTERM(t *testing.T) {
+	for name, c := range map[string]struct {
+		signals []syscall.Signal // They come after the drain, at 2 s and 3 s.
+		passed  string
+	}{
+		"a stop":         {[]syscall.Signal{syscall.SIGTERM}, ""},
+		"two stops":      {[]syscall.Signal{syscall.SIGTERM, syscall.SIGTERM}, "3s signal 15, "},
+		"another signal": {[]syscall.Signal{syscall.SIGINT, syscall.SIGTERM}, "2s signal 2, "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &scene{
+					runs: 12250 * time.Millisecond, agent: between(time.Second, time.Hour, giveWay, nil),
+					signals: make(chan os.Signal), outputTime: time.Minute,
+				}
+				for i, signal := range c.signals {
+					time.AfterFunc(time.Duration(2+i)*time.Second, func() { s.signals <- signal })
+				}
+				code, _ := s.play(t.Context())
+				assert.Equal(t, "events", strings.Join(s.events, ", "), "0s start 7, 1s term, "+c.passed+"12.25s release")
+				assert.Equal(t, "exit code", code, exit.LeaseLost)
+				assert.Equal(t, "messages", s.said, []string{
+					"selkie: the command is shutting down, and keeps the lease job for up to 90 seconds: " + errDrained.Error(),
+				})
 			})
 		})
 	}
