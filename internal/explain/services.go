@@ -29,6 +29,10 @@ type Offer struct {
 	// Labelled has each LABEL.NAME that selects the offer, separated by spaces to keep offers
 	// comparable.
 	Labelled string `json:"-"`
+	// Hidden is like Labelled without the zone. It is empty unless the offer would be usable if no
+	// other member held its service's lease.
+	Hidden string `json:"-"`
+	Leased bool   `json:"-"` // The offer has the token of a lease.
 }
 
 // A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge
@@ -172,7 +176,7 @@ func listReasons(names map[string][]string, onDrained int) string {
 //
 // A label without an endpoint is only a warning, because it may be an idle colour or a canary.
 func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.Concern) {
-	var out, weakened, drained, unreachable, unreachableOn, lostLabels []string
+	var out, weakened, drained, unreachable, unreachableOn, lostLabels, hiddenLabels []string
 	var outage, weakness concern.Concern
 	for _, s := range services {
 		switch kind := s.tally.Kind(!isUninformed); {
@@ -189,6 +193,7 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.
 			weakness = brief(kind, s.Name+" is failing on "+list(s.failing))
 		}
 		lostLabels = append(lostLabels, s.labels.Lost(!isUninformed)...)
+		hiddenLabels = append(hiddenLabels, s.labels.Hidden(!isUninformed)...)
 		if len(s.unreachable) > 0 && s.tally.serving > 0 {
 			unreachable = append(unreachable, s.Name)
 			unreachableOn = append(unreachableOn, s.unreachable...)
@@ -216,6 +221,9 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.
 	if len(unreachable) > 0 {
 		slices.Sort(unreachableOn)
 		concerns = append(concerns, brief(concern.ServiceUnreachable, "This agent cannot reach "+list(unreachable)+" on "+list(slices.Compact(unreachableOn))))
+	}
+	if len(hiddenLabels) > 0 {
+		concerns = append(concerns, brief(concern.LabelHidden, HiddenByLease(hiddenLabels)))
 	}
 	return concerns
 }

@@ -205,6 +205,10 @@ func IsEndpoint(o client.Service) bool { return (o.Usable && !o.Avoided) || o.St
 func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
 	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
+	var hidden []string
+	if o.Reason == standby {
+		hidden = servicetag.Selectors(nil, o.Name, o.Labels, "")[1:]
+	}
 	return explain.Offer{
 		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided && !isExpected, Silent: o.Silent,
 		Kept:    o.Stale || o.Silent,
@@ -215,6 +219,8 @@ func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 
 		Expected: isExpected,
 		Labelled: strings.Join(servicetag.Selectors(nil, o.Name, o.Labels, zone)[1:], " "),
+		Hidden:   strings.Join(hidden, " "),
+		Leased:   o.Token != 0,
 	}
 }
 

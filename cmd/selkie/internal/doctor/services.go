@@ -60,6 +60,9 @@ func services(e *Evidence) []Finding {
 			}
 			concerns = append(concerns, c)
 		}
+		if hidden := labels.Hidden(knowsCluster); len(hidden) > 0 {
+			concerns = append(concerns, concern.LabelHidden.With(explain.HiddenByLease(hidden)))
+		}
 	}
 	slices.SortStableFunc(concerns, func(a, b concern.Concern) int { return b.Level.Rank() - a.Level.Rank() })
 	found := access.FindingsOf(concerns...)

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func leasedWeb(labels, failure string) selkie.Service {
+	s := labelledWeb(80, labels, failure)
+	s.Token = 7
+	return s
+}
+
+// startOffering starts a member for each list of services, in a zone of its own. It returns the
+// first.
+func startOffering(t *testing.T, lists ...[]selkie.Service) *subject {
+	t.Helper()
+	network := mem.NewNetwork()
+	nodes := []*selkie.Node{nodetest.Start(t, network, "10.0.0.1:1")}
+	for len(nodes) < len(lists) {
+		addr := fmt.Sprintf("10.0.0.%d:1", len(nodes)+1)
+		nodes = append(nodes, nodetest.Start(t, network, addr, nodetest.Seeds("10.0.0.1:1")))
+	}
+	for i, node := range nodes {
+		assert.Must(t, node.SetTags(map[string]string{"zone": fmt.Sprint("zone-", i)}))
+		assert.Must(t, node.SetServices(lists[i]))
+	}
+	<-time.After(10 * time.Second)
+	return &subject{t: t, node: nodes[0], api: server.New(nodes[0], server.Config{})}
+}
+
+// judgements returns the health, and the doctor's findings about services.
+func (s *subject) judgements() (health explain.Health, findings []doctor.Finding) {
+	s.t.Helper()
+	_, body := answerOf(s.api, "/api/v1/health")
+	assert.Must(s.t, json.Unmarshal([]byte(body), &health))
+	_, out, _ := s.runWith("", "doctor", "-o", "json")
+	assert.Must(s.t, json.Unmarshal([]byte(out), &findings))
+	return health, slices.DeleteFunc(findings, func(f doctor.Finding) bool { return f.Check != "services" })
+}
+
+func TestHealthAndDoctorNameALabelThatALeaseHasEmptied(t *testing.T) {
+	t.Parallel()
+	type offers = []selkie.Service
+	primary := leasedWeb("rw", "")
+	standby := labelledWeb(80, "rw", "")
+	replica := labelledWeb(81, "ro", "")
+	idleReplica := labelledWeb(81, "ro", "standby: timeout")
+	blue := labelledWeb(80, "blue,live", "")
+	green := labelledWeb(81, "green", "")
+	stoppedBlue := labelledWeb(81, "blue", "connection refused")
+	for name, c := range map[string]struct {
+		holder, other offers
+		level         concern.Level
+		isHidden      bool
+	}{
+		"replica":                  {offers{primary}, offers{replica}, concern.Warning, true},
+		"checks choose the roles":  {offers{primary, idleReplica}, offers{replica}, concern.Warning, true},
+		"another replica fails":    {offers{primary}, offers{replica, labelledWeb(82, "ro", "timeout")}, concern.Warning, true},
+		"no lease":                 {offers{standby}, offers{replica}, concern.OK, false},
+		"no usable replica":        {offers{primary}, offers{idleReplica}, concern.OK, false},
+		"replica on the holder":    {offers{primary, replica}, offers{replica}, concern.OK, false},
+		"same labels":              {offers{primary}, offers{standby}, concern.OK, false},
+		"only zones":               {offers{leasedWeb("", "")}, offers{labelledWeb(80, "", "")}, concern.OK, false},
+		"blue-green":               {offers{leasedWeb("blue,live", ""), green}, offers{blue, green}, concern.OK, false},
+		"blue has stopped":         {offers{leasedWeb("green,live", ""), stoppedBlue}, offers{labelledWeb(80, "green,live", ""), stoppedBlue}, concern.Warning, false},
+		"drained holder":           {offers{leasedWeb("rw", "drained")}, offers{standby}, concern.Outage, false},
+		"failing holder":           {offers{leasedWeb("rw", "timeout")}, offers{standby}, concern.Outage, false},
+		"holder that partly fails": {offers{leasedWeb("rw", "timeout"), replica}, offers{standby}, concern.Warning, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				health, findings := startOffering(t, c.holder, c.other).judgements()
+				assert.Equal(t, "the level", health.Level, c.level)
+				for _, said := range []string{fmt.Sprint(health), fmt.Sprint(findings)} {
+					assert.Equal(t, "the label in "+said, strings.Contains(said, "ro.web is hidden by a lease"), c.isHidden)
+					assert.Equal(t, "the advice in "+said, strings.Contains(said, "separate service name"), c.isHidden)
+				}
+			})
+		})
+	}
+}
