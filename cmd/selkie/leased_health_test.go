@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -90,6 +91,43 @@ func TestHealthAndDoctorNameALabelThatALeaseHasEmptied(t *testing.T) {
 					assert.Equal(t, "the label in "+said, strings.Contains(said, "ro.web is hidden by a lease"), c.isHidden)
 					assert.Equal(t, "the advice in "+said, strings.Contains(said, "separate service name"), c.isHidden)
 				}
+			})
+		})
+	}
+}
+
+func TestHealthAndDoctorAdviseWaitingForAHolderThatShutsDown(t *testing.T) {
+	t.Parallel()
+	const wait, dependsOnStandby = "wait until", "if a standby waits"
+	for name, c := range map[string]struct {
+		failure          string
+		isMachineDrained bool
+		hasWarmStandby   bool
+		want             string
+	}{
+		"resumed":              {failure: servicetag.GivingWay, want: wait},
+		"warm standby":         {failure: servicetag.GivingWay, hasWarmStandby: true, want: wait},
+		"drained machine":      {failure: servicetag.GivingWay, isMachineDrained: true, want: wait},
+		"drained service":      {failure: "drained: deploy", want: dependsOnStandby},
+		"holder not asked yet": {isMachineDrained: true, want: dependsOnStandby},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var standby []selkie.Service
+				if c.hasWarmStandby {
+					standby = append(standby, labelledWeb(80, "", ""))
+				}
+				s := startOffering(t, []selkie.Service{leasedWeb("", c.failure)}, standby)
+				if c.isMachineDrained {
+					assert.Must(t, s.node.Drain("kernel"))
+				}
+				health, findings := s.judgements()
+				remedy := findings[0].Remedy
+				if !strings.HasPrefix(remedy, c.want) || !strings.Contains(remedy, "selkie leader evict") {
+					t.Errorf("the doctor advises %q, want %q and an eviction", remedy, c.want)
+				}
+				assert.Equal(t, "a resume in "+remedy, strings.Contains(remedy, "resume"), c.want != wait)
+				assert.Equal(t, "the health's remedy", health.Concerns[0].Remedy, remedy)
 			})
 		})
 	}

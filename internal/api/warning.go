@@ -14,4 +14,11 @@ const (
 	WarningDrains   = "drains"
 	WarningServices = "services"
 	WarningHandlers = "handlers"
+	WarningHandover = "handover"
 )
+
+// HandoverWarning says that the holder of a drained service is shutting down, which only its own
+// agent knows. 'selkie doctor' recognises the warning by comparing it, so keep its text.
+func HandoverWarning(service string) Warning {
+	return Warning{Kind: WarningHandover, Text: "the holder of the service " + service + " is shutting down"}
+}

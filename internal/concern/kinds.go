@@ -124,6 +124,7 @@ var warningRemedies = map[string]string{
 	"drains":   "run 'selkie resume --service NAME', or the next instance will not be usable",
 	"services": "remove some tags or services",
 	"handlers": "look for 'event command failed' in the log, which has the handler's output",
+	"handover": AwaitHolder(AnyLease),
 }
 
 // OfWarning returns the kind of an agent's warning. It leaves the cluster healthy, unless an agent
@@ -133,4 +134,12 @@ func OfWarning(name string, isAlone bool) Kind {
 		return Kind{AreaAgent, Failure, "This agent has no seed to ask", warningRemedies[name]}
 	}
 	return Kind{AreaAgent, OK, "", warningRemedies[name]}
+}
+
+// AnyLease stands in a remedy for a lease whose name is not known.
+const AnyLease = "LEASE"
+
+// AwaitHolder returns the remedy for a lease whose holder is shutting down.
+func AwaitHolder(lease string) string {
+	return "wait until the holder's command has ended, or run 'selkie leader evict " + lease + "' if it hangs"
 }

@@ -31,8 +31,9 @@ type Offer struct {
 	Labelled string `json:"-"`
 	// Hidden is like Labelled without the zone. It is empty unless the offer would be usable if no
 	// other member held its service's lease.
-	Hidden string `json:"-"`
-	Leased bool   `json:"-"` // The offer has the token of a lease.
+	Hidden   string   `json:"-"`
+	Leased   bool     `json:"-"` // The offer has the token of a lease.
+	Handover Handover `json:"-"`
 }
 
 // A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge
@@ -91,6 +92,7 @@ type Service struct {
 
 	tally       Tally
 	labels      LabelTally
+	handover    Handover
 	reasons     map[string][]string // reasons maps each reason for an unusable endpoint to the names of the members.
 	onDrained   int                 // This many healthy endpoints are on drained members, which the list of drains names.
 	failing     []string            // These members are not drained, and their endpoints fail.
@@ -101,6 +103,7 @@ func (s *Service) add(m Member, o Offer) {
 	s.Of++
 	s.tally.Add(o, 1)
 	s.labels.Add(o)
+	s.handover = max(s.handover, o.Handover)
 	if o.Kept {
 		s.Kept++
 	}
@@ -178,16 +181,19 @@ func listReasons(names map[string][]string, onDrained int) string {
 func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.Concern) {
 	var out, weakened, drained, unreachable, unreachableOn, lostLabels, hiddenLabels []string
 	var outage, weakness concern.Concern
+	var outHandovers, drainedHandovers []Handover
 	for _, s := range services {
 		switch kind := s.tally.Kind(!isUninformed); {
 		case kind.Level == concern.Outage:
 			out = append(out, s.Name)
-			outage = brief(kind, NoEndpoint([]string{s.Name})).With(fmt.Sprintf("No endpoint of %s is usable: %s.", s.Name, s.Text))
+			outHandovers = append(outHandovers, s.handover)
+			outage = brief(advised(kind, s.handover), NoEndpoint([]string{s.Name})).With(fmt.Sprintf("No endpoint of %s is usable: %s.", s.Name, s.Text))
 			if kind == concern.ServiceExpired {
 				outage.Text += " " + sentence(kind.Remedy)
 			}
 		case s.tally.drained == s.Of:
 			drained = append(drained, s.Name)
+			drainedHandovers = append(drainedHandovers, s.handover)
 		case kind == concern.ServiceFailing:
 			weakened = append(weakened, s.Name)
 			weakness = brief(kind, s.Name+" is failing on "+list(s.failing))
@@ -202,10 +208,10 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.
 	if len(out) == 1 {
 		concerns = append(concerns, outage)
 	} else if len(out) > 1 {
-		concerns = append(concerns, brief(concern.ServiceOut, NoEndpoint(out)))
+		concerns = append(concerns, brief(advised(concern.ServiceOut, outHandovers...), NoEndpoint(out)))
 	}
 	if len(drained) > 0 {
-		concerns = append(concerns, brief(concern.ServiceDrained, are(drained, "drained everywhere")))
+		concerns = append(concerns, brief(advised(concern.ServiceDrained, drainedHandovers...), are(drained, "drained everywhere")))
 	}
 	if len(weakened) > 1 {
 		weakness = brief(concern.ServiceFailing, list(weakened)+" have failing endpoints")

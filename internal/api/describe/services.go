@@ -221,7 +221,19 @@ func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 		Labelled: strings.Join(servicetag.Selectors(nil, o.Name, o.Labels, zone)[1:], " "),
 		Hidden:   strings.Join(hidden, " "),
 		Leased:   o.Token != 0,
+		Handover: Handover(o),
 	}
+}
+
+// Handover returns what an offer shows of the handover of its lease.
+func Handover(o client.Service) explain.Handover {
+	switch {
+	case o.Token == 0 || !servicetag.IsDrain(o.Reason):
+		return explain.NoHandover
+	case strings.HasPrefix(o.Reason, servicetag.GivingWay): // The drain of its member may follow.
+		return explain.HandoverBegun
+	}
+	return explain.HandoverPossible
 }
 
 // Drain returns "drained" and the reason, or nothing if a member is not drained. It is not escaped.

@@ -177,14 +177,18 @@ func (a *announcer) services() []selkie.Service {
 	return a.merged()
 }
 
-// unseen returns warnings that the member's tags cannot show: a drained service has no instance, or
-// the tags are full.
+// unseen returns warnings that the member's tags cannot show: a drained service has no instance or
+// its holder is shutting down, or the tags are full.
 func (a *announcer) unseen() (all []api.Warning) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(a.drains)) {
 		if a.checkOffered(name) != nil {
 			all = append(all, api.Warning{Kind: api.WarningDrains, Text: "the service " + name + " has no instance, and is still " + servicetag.DrainFailure(a.drains[name])})
+		}
+		givesWay := func(s selkie.Service) bool { return s.Name == name && s.Failure == servicetag.GivingWay }
+		if slices.ContainsFunc(a.sources[leased], givesWay) {
+			all = append(all, api.HandoverWarning(name))
 		}
 	}
 	if a.isPartial {

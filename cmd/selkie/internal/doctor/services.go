@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/explain"
@@ -55,6 +56,7 @@ func services(e *Evidence) []Finding {
 				text += "; " + explain.NoEndpoint(lost)
 			}
 			c := cmp.Or(kind, concern.ServiceFailing).With(text)
+			c.Remedy = cmp.Or(e.handoverRemedy(same), c.Remedy)
 			if lease := e.leaseOfFailing(same, members); lease != "" {
 				c.Remedy = "a failing server keeps its lease: mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over"
 			}
@@ -78,20 +80,47 @@ func services(e *Evidence) []Finding {
 
 // leaseOfFailing returns the lease whose holder has an offer that fails its health check, or "".
 func (e *Evidence) leaseOfFailing(offers []client.Service, members map[netip.AddrPort]selkie.Member) string {
-	if e.Leader == nil {
-		return ""
-	}
 	for _, o := range offers {
 		offer := describe.Offer(members[o.MemberAddr], "", o)
 		fails := offer.Fails || servicetag.IsStandby(o.Reason) // The holder is not a standby.
 		if o.Token == 0 || !fails || offer.Drained {
 			continue
 		}
-		for _, h := range e.Leader.Holders {
-			if h.Token == o.Token {
-				return h.Lease
-			}
+		if lease := e.leaseOf(o); lease != "" {
+			return lease
 		}
 	}
 	return ""
+}
+
+// leaseOf returns the lease that an offer follows, or "" if that is not known.
+func (e *Evidence) leaseOf(o client.Service) string {
+	if e.Leader == nil {
+		return ""
+	}
+	for _, h := range e.Leader.Holders {
+		if h.Token == o.Token {
+			return h.Lease
+		}
+	}
+	return ""
+}
+
+// handoverRemedy returns the advice for a service whose holder is drained or shutting down, or "".
+func (e *Evidence) handoverRemedy(offers []client.Service) string {
+	for _, o := range offers {
+		if h := e.handoverOf(o); h != explain.NoHandover {
+			return h.Remedy(cmp.Or(e.leaseOf(o), concern.AnyLease))
+		}
+	}
+	return ""
+}
+
+// handoverOf combines what an offer shows with what the agent knows about its own holders.
+func (e *Evidence) handoverOf(o client.Service) explain.Handover {
+	h := describe.Handover(o)
+	if h == explain.HandoverPossible && slices.Contains(e.Warnings, api.HandoverWarning(o.Name)) {
+		return explain.HandoverBegun
+	}
+	return h
 }

@@ -8,8 +8,10 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 func TestServicesThatAreNotUsableAreNamed(t *testing.T) {
@@ -72,7 +74,7 @@ func TestLeasedServiceIsJudgedByItsHolder(t *testing.T) {
 		"":                 "ok: 1 endpoint is usable",
 		"timeout":          "'selkie leader evict db/main'",
 		"standby: timeout": "'selkie leader evict db/main'",
-		"drained":          "",
+		"drained":          "'selkie leader evict db/main' if it hangs; otherwise run 'selkie resume'",
 	} {
 		e := Evidence{IsReady: true, Members: []selkie.Member{member}}
 		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "cron", Token: 5}, {Lease: "db/main", Token: 8}}}
@@ -86,5 +88,22 @@ func TestLeasedServiceIsJudgedByItsHolder(t *testing.T) {
 		if !strings.Contains(got, want) || strings.Contains(got, "evict") != strings.Contains(want, "evict") {
 			t.Errorf("a holder with the failure %q gives %q, want %q", reason, got, want)
 		}
+	}
+}
+
+func TestDrainedMachineIsToldToWaitForItsHolder(t *testing.T) {
+	var m selkie.Member
+	text := fmt.Appendf(nil, `{"addr":%q,"generation":1,"state":"alive","tags":{"selkie.drained":""}}`, at(0))
+	assert.Must(t, json.Unmarshal(text, &m))
+	for reason, warnings := range map[string][]api.Warning{
+		servicetag.GivingWay + "; drained": nil,
+		"drained: deploy; drained":         {api.HandoverWarning("db")},
+	} {
+		e := Evidence{IsReady: true, Members: []selkie.Member{m}, Warnings: warnings}
+		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "db/main", Token: 8}}}
+		e.Offers = []client.Service{{Name: "db", MemberAddr: m.Addr(), Token: 8, Reason: reason}}
+		assert.Equal(t, reason, services(&e)[0].Remedy, concern.AwaitHolder("db/main"))
+		remedy := drains(&e)[0].Remedy
+		assert.Equal(t, "waiting in "+remedy, strings.HasPrefix(remedy, "wait"), true)
 	}
 }

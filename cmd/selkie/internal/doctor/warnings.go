@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/explain"
 )
 
 // drains names the running members that are drained. Even without services, such a member owns no
@@ -19,7 +20,21 @@ func drains(e *Evidence) []Finding {
 		return nil
 	}
 	text := cli.ListSome(drained, func(m selkie.Member) string { return describe.Called(describe.Ref(m)) + " is " + describe.Drain(m) })
-	return []Finding{{Level: Warning, Text: text, Remedy: "if the maintenance is over, run 'selkie resume' there"}}
+	remedy := "if the maintenance is over, run 'selkie resume' there"
+	if slices.ContainsFunc(drained, e.isHandingOver) {
+		remedy = "wait for the holder that is shutting down; afterwards, " + remedy
+	}
+	return []Finding{{Level: Warning, Text: text, Remedy: remedy}}
+}
+
+// isHandingOver reports whether a holder on a member is known to be shutting down.
+func (e *Evidence) isHandingOver(m selkie.Member) bool {
+	for _, o := range e.Offers {
+		if o.MemberAddr == m.Addr() && e.handoverOf(o) == explain.HandoverBegun {
+			return true
+		}
+	}
+	return false
 }
 
 // warnings turns the warnings of the agent into findings. Missing seeds are a failure if they leave
