@@ -38,3 +38,54 @@ func TestLabelsAndZonesSelectInstances(t *testing.T) {
 		}
 	})
 }
+
+func TestNamesWithUnderscoresSelectByLabelOrZone(t *testing.T) {
+	t.Parallel()
+	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
+		assert.Must(t, nodes[1].SetServices([]selkie.Service{
+			{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.2:80"), Labels: "red", Failure: "refused"},
+			{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.2:81"), Labels: "blue,live"},
+		}))
+		assert.Must(t, offer(nodes[2], "web", "10.0.0.3:80", ""))
+		assert.Must(t, nodes[2].SetTag("zone", "eu-1"))
+		wait(time.Second)
+		const (
+			blue      = "NOERROR[1 1 81 10-0-0-2-p81.addr.selkie.internal. 10.0.0.2]"
+			noRecords = "NOERROR[SOA]"
+			noName    = "NXDOMAIN[SOA]"
+		)
+		for asked, want := range map[string]string{
+			"SRV _blue._web._tcp":       blue,
+			"SRV _LIVE._Web._TCP":       blue,
+			"ANY _blue._web._tcp":       blue,
+			"SRV _eu-1._web._tcp":       "NOERROR[1 1 80 10-0-0-3.addr.selkie.internal. 10.0.0.3]",
+			"SRV _red._web._tcp":        noRecords,
+			"A _blue._web._tcp":         noRecords,
+			"SRV _pink._web._tcp":       noName,
+			"SRV _blue._db._tcp":        noName,
+			"SRV _blue._live._web._tcp": noName,
+			"SRV _blue.web._tcp":        noName,
+			"SRV blue._web._tcp":        noName,
+			"SRV _._web._tcp":           noName,
+			"SRV _blue._._tcp":          noName,
+			"SRV _blue._web._udp":       noName,
+		} {
+			kind, name, _ := strings.Cut(asked, " ")
+			answer := r.answer(question(name+".selkie.internal.", dns.StringToType[kind]), false)
+			assert.Equal(t, asked, summary(t, answer), want)
+		}
+	})
+}
+
+func TestLongestDomainAnswersForALabel(t *testing.T) {
+	t.Parallel()
+	domain := strings.Repeat("a.", 88) + "internal" // This has 184 characters.
+	assert.Must(t, CheckDomain(domain))
+	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
+		live := selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.2:80"), Labels: "live"}
+		assert.Must(t, nodes[1].Offer(live))
+		wait(time.Second)
+		answer := newResponder(domain, r.known).answer(question("_live._web._tcp."+domain+".", dns.TypeSRV), true)
+		assert.Equal(t, "the answer", summary(t, answer), "NOERROR[1 1 80 10-0-0-2.addr."+domain+". 10.0.0.2]")
+	})
+}
