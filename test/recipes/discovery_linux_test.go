@@ -17,6 +17,13 @@ import (
 
 const discoveryToken = "0123456789abcdef0123456789abcdef"
 
+// adminURL returns the address at which the guide to monitoring lets an agent listen. The recipes
+// link to that set-up, so they have to work with it.
+func adminURL(t *testing.T) string {
+	t.Helper()
+	return part(t, shipped(t, "docs/agent/monitoring.md"), `^ +--admin (http://\S+)`)
+}
+
 // newDiscoverySite returns a site with two backends, whose balancer's agent has an HTTP endpoint.
 func newDiscoverySite(t *testing.T) (*site, []backend) {
 	s := newIdleDiscoverySite(t, 2)
@@ -28,7 +35,7 @@ func newDiscoverySite(t *testing.T) (*site, []backend) {
 func newIdleDiscoverySite(t *testing.T, servers int, replace ...string) *site {
 	replace = append(replace, "METRICS_TOKEN", discoveryToken, "refresh_interval: 5s", "refresh_interval: 1s",
 		"--service web=8080 ", `--tag zone=a"{{.}} --service live.web=8080 `,
-		"/var/lib/selkie --dns", "/var/lib/selkie --admin http://127.0.0.1:7947 --admin-token-file /admin-token --metrics-token-file /metrics-token --dns")
+		"/var/lib/selkie --dns", "/var/lib/selkie --admin "+adminURL(t)+" --admin-token-file /admin-token --metrics-token-file /metrics-token --dns")
 	s := newIdleSite(t, servers, replace...)
 	for path, token := range map[string]string{"/admin-token": "admin" + discoveryToken, "/metrics-token": discoveryToken} {
 		s.balancer.write(path, token, 0o600)
@@ -120,7 +127,7 @@ func TestBalancersNginxFollowsARenderedUpstream(t *testing.T) {
 			include upstream.conf; server { listen 8001; location / { proxy_pass http://web; } }
 		}`, 0o644)
 	self := builtCommand(t)
-	script := exec.Command("bash", "-c", `selkie() { (exec -a selkie "$0" "$@" --admin http://127.0.0.1:7947 --admin-token-file admin-token); }
+	script := exec.Command("bash", "-c", `selkie() { (exec -a selkie "$0" "$@" --admin `+adminURL(t)+` --admin-token-file admin-token); }
 		nginx() { command nginx -e stderr -p "$PWD" -c nginx.conf "$@"; }
 		`+strings.ReplaceAll(s.recipe("selkie services web --watch"), "/etc/nginx/conf.d/", ""), self)
 	script.Dir, script.SysProcAttr = m.root, &syscall.SysProcAttr{Setpgid: true}
