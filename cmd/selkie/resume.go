@@ -30,8 +30,10 @@ An agent that is shutting down refuses.
 
 Health checks run again at once, and each service becomes usable after its first success.
 In a rolling deployment, use --wait: the exit code is 3 unless the resumed services are
-usable within that time. An expired instance counts only if its service has no other.
-For a service that follows a lease held by another machine, --service waits for the holder.`,
+usable within that time. It waits for the instances on this machine whatever their labels,
+so remove those that you have stopped, as after a blue-green switch. An expired instance
+counts only if its service has no other. If a service follows a lease that another machine
+holds, --wait waits for the holder only if --service names that service.`,
 		Example: "  selkie resume --wait 30s\n  selkie resume --service web --wait 30s",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
