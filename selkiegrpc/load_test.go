@@ -34,11 +34,16 @@ func TestMain(m *testing.M) {
 }
 
 // startWork starts servers that take some time for each call, and returns a client whose
-// connections are ready. A call takes longer if its metadata has the key "work".
+// connections are ready. A call takes longer if its metadata has the key "work". The method
+// List takes a second instead, and is not counted.
 func startWork(t *testing.T, f *farm.Farm, d time.Duration, options ...grpc.DialOption) grpc_health_v1.HealthClient {
 	t.Helper()
 	for _, m := range f.Servers {
 		server := grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
+			if _, isList := request.(*grpc_health_v1.HealthListRequest); isList {
+				<-time.After(time.Second)
+				return h(ctx, request)
+			}
 			extra, _ := time.ParseDuration(strings.Join(metadata.ValueFromIncomingContext(ctx, "work"), ""))
 			if !m.Work(d + extra) {
 				return nil, status.Error(codes.Internal, "no database")

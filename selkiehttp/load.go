@@ -37,18 +37,39 @@ func (l *load) divert(endpoints []selkie.Endpoint) {
 	}
 }
 
-// begin notes a request, whose ticket must be passed to end.
-func (l *load) begin(at netip.AddrPort) *ticket {
+// An openRequest is a request that waits for its response.
+type openRequest struct {
+	hasKey bool
+	// ticket is the request's own if it has no key. Otherwise it is that of the latest counted
+	// request before it, or an empty one.
+	ticket *ticket
+}
+
+// begin notes a request, which must be passed to end.
+//
+// A request with a key is not counted. It also goes to an endpoint that is behind, where it would
+// put off the next trial for ever. Its answer still shows that the earlier requests are only slow.
+func (l *load) begin(at netip.AddrPort, hasKey bool) openRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.endpoints == nil {
 		l.endpoints = make(backlogs[netip.AddrPort])
 	}
-	return l.endpoints.begin(at, time.Now())
+	if !hasKey {
+		return openRequest{ticket: l.endpoints.begin(at, time.Now())}
+	}
+	if b := l.endpoints[at]; b != nil && b.latest != nil {
+		return openRequest{hasKey: true, ticket: b.latest}
+	}
+	return openRequest{hasKey: true, ticket: new(ticket)}
 }
 
-func (l *load) end(at netip.AddrPort, request *ticket, isAnswered, hasFailed bool) {
+func (l *load) end(at netip.AddrPort, request openRequest, isAnswered, hasFailed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.endpoints.end(at, request, isAnswered, hasFailed, time.Now())
+	ended := request.ticket
+	if request.hasKey {
+		ended = new(*ended) // Only a copy ends, because the earlier request may still be open.
+	}
+	l.endpoints.end(at, ended, isAnswered, hasFailed, time.Now())
 }

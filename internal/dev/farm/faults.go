@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-var seeds = flag.Int("seeds", 1, "how many seeds each fault of the table of failed calls gets")
+var seeds = flag.Int("seeds", 1, "how many seeds each fault and each mix of calls gets")
 
 // A fault befalls a farm of eight servers.
 type fault struct {

@@ -1,0 +1,56 @@
+package selkiegrpc_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/selkie-go/selkie/internal/dev/farm"
+	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/selkiegrpc"
+)
+
+func openStream(ctx context.Context, client grpc_health_v1.HealthClient) error {
+	_, err := client.Watch(ctx, &grpc_health_v1.HealthCheckRequest{})
+	return err
+}
+
+func callSlowMethod(ctx context.Context, client grpc_health_v1.HealthClient) error {
+	_, err := client.List(ctx, &grpc_health_v1.HealthListRequest{})
+	return err
+}
+
+// With -v -seeds 5, this prints the figures of docs/performance.md.
+func TestQuickCallsStayEvenBesideSlowOnes(t *testing.T) {
+	long.Only(t)
+	mixes := map[string]struct {
+		call    func(context.Context, grpc_health_v1.HealthClient) error
+		rate    float64
+		hasKeys bool
+	}{
+		"streams":                 {call: openStream, rate: 5},
+		"streams with keys":       {call: openStream, rate: 5, hasKeys: true},
+		"a slow method":           {call: callSlowMethod, rate: 80},
+		"a slow method with keys": {call: callSlowMethod, rate: 80, hasKeys: true},
+	}
+	for name, mix := range mixes {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			farm.MeasureMix(t, time.Minute, func(t *testing.T, f *farm.Farm) []farm.Flow {
+				client := startWork(t, f, 5*time.Millisecond)
+				slow := func(ctx context.Context, key string) error {
+					if mix.hasKeys {
+						ctx = selkiegrpc.WithKey(ctx, key)
+					}
+					return mix.call(ctx, client)
+				}
+				return []farm.Flow{
+					{Burst: 40, Rate: mix.rate, Call: slow},
+					{Rate: 20, Call: withoutKeys(client)},
+				}
+			})
+		})
+	}
+}
