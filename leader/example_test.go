@@ -78,6 +78,8 @@ func askPrimary(ctx context.Context, node *selkie.Node, group *leader.Group, que
 	if !isKnown {
 		return nil, errors.New("there is no primary at the moment")
 	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
 	return node.Request(ctx, member.ID, question)
 }
 

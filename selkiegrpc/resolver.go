@@ -8,7 +8,7 @@
 // behind: its latest five calls or more are unanswered, and the first of them is 250 ms old. Such
 // an endpoint gets at most one call a second. The others take the rest, unless their own latest
 // call of the method failed. A call whose context comes from [WithKey] goes to the owner of its key
-// instead.
+// instead. Give every call a deadline, because a server that hangs still gets some calls.
 //
 // Only gRPC's keepalive ends the calls to a machine that has died. docs/library/services.md in the
 // repository has the settings, and is the guide.

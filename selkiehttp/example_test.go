@@ -84,6 +84,7 @@ func ExampleTransport_proxy() {
 	proxy.Transport = &selkiehttp.Transport{
 		Node: node,
 		Key:  func(r *http.Request) string { return r.URL.Path },
+		Base: &http.Transport{ResponseHeaderTimeout: 30 * time.Second},
 	}
 	proxy.ErrorHandler = func(_ http.ResponseWriter, _ *http.Request, err error) { fmt.Println(err) }
 	proxy.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/index.html", nil))

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/selkie-go/selkie"
 )
@@ -59,8 +60,10 @@ func serve(ctx context.Context, node *selkie.Node) http.Handler {
 	})
 	mux.HandleFunc("GET /hello/{name}", func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("name")
+		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
+		defer cancel()
 		for _, owner := range node.Owners(name, 1) {
-			answer, err := node.Request(r.Context(), owner.ID, []byte(name))
+			answer, err := node.Request(ctx, owner.ID, []byte(name))
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusBadGateway)
 			}

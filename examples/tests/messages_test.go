@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -91,6 +92,8 @@ func TestOneLoopReceivesMessagesAndRequests(t *testing.T) {
 		if err := node.Send(ctx, member.ID, []byte("reload")); err != nil {
 			t.Fatal(err)
 		}
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
 		answer, err := node.Request(ctx, member.ID, []byte("hello"))
 		if err != nil || string(answer) != "HELLO" {
 			t.Errorf("the answer is %q, %v", answer, err)
