@@ -45,6 +45,9 @@ func warnings(e *Evidence) (found []Finding) {
 	}
 	isAlone := !slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return m.State.Active() && !e.isSelf(m.Addr().String()) })
 	for _, w := range e.Warnings {
+		if w.Kind == api.WarningHandover {
+			continue // The check of the services has this advice, with the name of the lease.
+		}
 		f := access.FindingsOf(concern.OfWarning(w.Kind, isAlone).With(w.Text))[0]
 		f.Check = w.Kind
 		if f.Level == OK {
