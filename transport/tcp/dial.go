@@ -50,17 +50,35 @@ func (t *Transport) dial(ctx context.Context, to netip.AddrPort) (*conn, error) 
 	return t.open.add(socket, to), nil
 }
 
-// connect opens a connection for the datagrams to an address.
-func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
-	defer t.peers.endDial(to)
+// A purpose says why a connection for datagrams is dialled.
+type purpose uint8
+
+const (
+	forFirstUse purpose = iota // There is no connection to the address.
+	forRenewal                 // The present connection has an older certificate of ours.
+	forStall                   // The present connection has stalled.
+)
+
+// dialFor returns a connection that is ready for its handshake, or nil.
+func (t *Transport) dialFor(why purpose, to netip.AddrPort) *conn {
+	if why == forStall {
+		return t.dialReplacement(to)
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, dialTime)
 	defer cancel()
-	c, err := t.dial(ctx, to)
-	if err != nil {
+	c, _ := t.dial(ctx, to) // The next datagram dials again.
+	return c
+}
+
+// connect opens a connection for the datagrams to an address.
+func (t *Transport) connect(to netip.AddrPort, why purpose) {
+	defer t.peers.endDial(to)
+	c := t.dialFor(why, to)
+	if c == nil {
 		return
 	}
 	t.peers.setOpening(to, true)
-	c.isRenewal = isRenewal
+	c.isRenewal = why == forRenewal
 	self := t.node.Load().Addr()
 	t.handshakes <- struct{}{}
 	endTurn := sync.OnceFunc(func() { <-t.handshakes })
@@ -72,7 +90,7 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 	}
 	t.peers.setOpening(to, false)
 	c.close()
-	if is[tcplink.Refusal](err) && !is[handshakeError](err) && !isRenewal {
+	if is[tcplink.Refusal](err) && !is[handshakeError](err) && !c.isRenewal {
 		select {
 		case <-time.After(rest):
 		case <-t.ctx.Done():

@@ -21,6 +21,7 @@ type packets struct {
 	used       atomic.Int64  // when it last carried a datagram, in time since began
 	isDone     chan struct{} // closed when nothing more will be written
 	renewAfter time.Time     // when its replacement may be dialled again; peers guards it
+	checked    time.Duration // its age at the latest check for a stall; peers guards it
 
 	mu         sync.Mutex
 	queue      queue

@@ -20,15 +20,18 @@ type peers struct {
 	most    int
 	node    *atomic.Pointer[tcplink.Node]
 	dropped *atomic.Uint64
-	connect func(to netip.AddrPort, isRenewal bool) // begins to dial; endDial has to follow
+	connect func(to netip.AddrPort, why purpose) // begins to dial; endDial has to follow
 
-	mu       sync.Mutex
-	inUse    map[*packets]struct{}       // all that are not retired
-	routes   map[netip.AddrPort]*packets // those that we send on
-	dialling map[netip.AddrPort]*queue
-	opening  map[netip.AddrPort]bool // whether a dial has reached its handshake
-	crowded  time.Time               // when there was last no room
-	isClosed bool
+	isStalled func(*packets) bool // isStalled asks the system, unless a test has replaced it.
+
+	mu        sync.Mutex
+	inUse     map[*packets]struct{}       // all that are not retired
+	routes    map[netip.AddrPort]*packets // those that we send on
+	dialling  map[netip.AddrPort]*queue
+	opening   map[netip.AddrPort]bool     // whether a dial has reached its handshake
+	replacing map[netip.AddrPort]*packets // the stalled connections for which dials are running
+	crowded   time.Time                   // when there was last no room
+	isClosed  bool
 }
 
 // crowdedMemory is how long the lack of room is reported.
@@ -36,11 +39,12 @@ const crowdedMemory = 5 * time.Minute
 
 var errTooManyDials = errors.New("tcp: too many connections are being opened")
 
-func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint64, connect func(netip.AddrPort, bool)) *peers {
+func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint64, connect func(netip.AddrPort, purpose)) *peers {
 	return &peers{
 		most: most, node: node, dropped: dropped, connect: connect,
 		inUse: make(map[*packets]struct{}), routes: make(map[netip.AddrPort]*packets), dialling: make(map[netip.AddrPort]*queue),
-		opening: make(map[netip.AddrPort]bool),
+		opening: make(map[netip.AddrPort]bool), replacing: make(map[netip.AddrPort]*packets),
+		isStalled: func(p *packets) bool { return isRetransmitting(p.system()) },
 	}
 }
 
@@ -48,6 +52,10 @@ func (s *peers) send(datagram []byte, to netip.AddrPort) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p := s.routes[to]; p != nil {
+		s.replaceIfStalled(p)
+		if s.replacing[to] == p { // Either connection may be the first to work.
+			s.dialling[to].addCopy(datagram)
+		}
 		return p.send(datagram)
 	}
 	switch {
@@ -58,7 +66,7 @@ func (s *peers) send(datagram []byte, to netip.AddrPort) error {
 		return errTooManyDials
 	default:
 		s.dialling[to] = &queue{dropped: s.dropped}
-		s.connect(to, false)
+		s.connect(to, forFirstUse)
 	}
 	return s.dialling[to].add(datagram)
 }
@@ -70,6 +78,7 @@ func (s *peers) endDial(to netip.AddrPort) {
 	s.dialling[to].drop()
 	delete(s.dialling, to)
 	delete(s.opening, to)
+	delete(s.replacing, to)
 }
 
 // setOpening notes that the handshake of a dial begins, or has failed.
@@ -194,7 +203,7 @@ func (s *peers) renewSome(isOutdated func(*packets) bool) (retired []*packets) {
 			most--
 			p.renewAfter = time.Now().Add(renewalRetry)
 			s.dialling[p.peer] = &queue{dropped: s.dropped}
-			s.connect(p.peer, true)
+			s.connect(p.peer, forRenewal)
 		}
 	}
 	return retired

@@ -15,8 +15,9 @@ type queue struct {
 }
 
 type queued struct {
-	data []byte
-	at   time.Time
+	data   []byte
+	at     time.Time
+	isCopy bool
 }
 
 const (
@@ -35,17 +36,31 @@ func (q *queue) add(datagram []byte) error {
 	if q.size+size > maxQueued {
 		return errQueueFull
 	}
-	q.waiting = append(q.waiting, queued{bytes.Clone(datagram), now})
+	q.waiting = append(q.waiting, queued{data: bytes.Clone(datagram), at: now})
 	q.size += size
 	return nil
+}
+
+// addCopy adds a datagram that another connection has too, if there is room. Its loss is not
+// counted.
+func (q *queue) addCopy(datagram []byte) {
+	if err := q.add(datagram); err == nil {
+		q.waiting[len(q.waiting)-1].isCopy = true
+	}
+}
+
+func (q *queue) countLoss(d queued) {
+	if !d.isCopy {
+		q.dropped.Add(1)
+	}
 }
 
 func (q *queue) expire(now time.Time) {
 	for len(q.waiting) > 0 && now.Sub(q.waiting[0].at) > maxAge {
 		q.size -= max(len(q.waiting[0].data), minQueued)
+		q.countLoss(q.waiting[0])
 		q.waiting[0] = queued{}
 		q.waiting = q.waiting[1:]
-		q.dropped.Add(1)
 	}
 }
 
@@ -63,7 +78,9 @@ func (q *queue) take() (frames []byte, n int) {
 
 // drop empties the queue, and counts that.
 func (q *queue) drop() {
-	q.dropped.Add(uint64(len(q.waiting)))
+	for _, d := range q.waiting {
+		q.countLoss(d)
+	}
 	q.waiting = nil
 	q.size = 0
 }

@@ -151,8 +151,8 @@ func newTransport(network Network, cfg Config) (*Transport, error) {
 		Addr: network.LocalAddr, IsMember: func(netip.AddrPort) bool { return false },
 		Broken: func(netip.AddrPort) {}, Stranger: func(netip.AddrPort, tcplink.Kind) {},
 	})
-	t.peers = newPeers(cmp.Or(cfg.MaxConns, 2048), &t.node, &t.dropped, func(to netip.AddrPort, isRenewal bool) {
-		t.workers.start(func() { t.connect(to, isRenewal) })
+	t.peers = newPeers(cmp.Or(cfg.MaxConns, 2048), &t.node, &t.dropped, func(to netip.AddrPort, why purpose) {
+		t.workers.start(func() { t.connect(to, why) })
 	})
 	if t.certs != nil {
 		t.certs.offers.open = t.peers.all
@@ -163,6 +163,7 @@ func newTransport(network Network, cfg Config) (*Transport, error) {
 
 // WriteTo queues a datagram of at most 65,535 bytes, and opens a connection if there is none. It
 // returns an error if too many wait for the address. One that has waited for a second is dropped.
+// One that is sent while its connection is replaced after a stall can arrive twice.
 func (t *Transport) WriteTo(b []byte, to netip.AddrPort) error {
 	switch {
 	case t.ctx.Err() != nil:

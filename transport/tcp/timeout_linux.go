@@ -21,3 +21,23 @@ func limitUnacknowledged(socket *net.TCPConn, limit time.Duration) (ok bool) {
 		ok = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(limit.Milliseconds())) == nil
 	}) == nil && ok
 }
+
+// isRetransmitting reports whether the system has sent data again after a timeout, and still has no
+// acknowledgement for it.
+func isRetransmitting(socket *net.TCPConn) bool {
+	if socket == nil {
+		return false
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	// Package syscall cannot read a whole tcp_info, but this call reads its first four bytes.
+	const retransmits = 2 // This is the offset of tcpi_retransmits.
+	var info [4]byte
+	var readErr error
+	err = raw.Control(func(fd uintptr) {
+		info, readErr = syscall.GetsockoptInet4Addr(int(fd), syscall.IPPROTO_TCP, syscall.TCP_INFO)
+	})
+	return err == nil && readErr == nil && info[retransmits] > 0
+}

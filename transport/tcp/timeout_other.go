@@ -10,3 +10,6 @@ import (
 // limitUnacknowledged reports that the system does not end a connection whose data is not
 // acknowledged.
 func limitUnacknowledged(*net.TCPConn, time.Duration) bool { return false }
+
+// isRetransmitting reports false, so a stalled connection stays until its ping times out.
+func isRetransmitting(*net.TCPConn) bool { return false }
