@@ -31,9 +31,6 @@ const tlsPort = 7948
 // TLS adds for each peer; and the median from SIGKILL until all have the member down. It has the
 // requirements of BenchmarkDetection. Run it with -benchtime 1x -timeout 1h. For one size, pass
 // -bench Transports/members=200.
-//
-// TODO: On two cores of a 2 GHz Xeon, which 200 members of each kind saturate, one run counted 116
-// false deaths over TLS. Find their cause, and whether release 0.6 has them as often.
 func BenchmarkTransports(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")
@@ -43,15 +40,31 @@ func BenchmarkTransports(b *testing.B) {
 	}
 }
 
-func benchTransports(b *testing.B, size int) {
-	c := &clusters{network: netns.New(b, 1), members: map[string][]*life{}, libraries: []string{"selkie", overTLS}}
-	ca, host := certtest.NewCA("ca"), func(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 1, byte(1 + i)}) }
+// BenchmarkJoinOverTLS lets 200 real processes join over TLS, with no other cluster beside them,
+// and counts the false deaths until 20 s after all know each other. Run it like
+// BenchmarkTransports, with -count for several samples.
+func BenchmarkJoinOverTLS(b *testing.B) {
+	if os.Getenv("SELKIE_REAL") == "" {
+		b.Skip("a busy machine spoils it: see BenchmarkDetection")
+	}
+	c := joinOnLoopback(b, 200, overTLS)
+	c.reportFalseDeaths(b)
+	b.ReportMetric(c.processorTime(b, overTLS), "tls-join-ms")
+	b.ReportMetric(0, "ns/op")
+}
+
+func loopbackHost(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 1, byte(1 + i)}) }
+
+// joinOnLoopback starts a cluster for each library, and waits until they have settled.
+func joinOnLoopback(b *testing.B, size int, libraries ...string) *clusters {
+	c := &clusters{network: netns.New(b, 1), members: map[string][]*life{}, libraries: libraries}
+	ca := certtest.NewCA("ca")
 	for i := range size {
 		var o options
 		o.Cert, o.Key, o.CA = ca.Issue(certtest.Member()).Write(b.TempDir(), ca)
 		for _, name := range c.libraries {
 			l := newLife()
-			if err := l.start(c.network.Ports[0], program{Library: name, Host: host(i), Seed: host(0), Options: o}); err != nil {
+			if err := l.start(c.network.Ports[0], program{Library: name, Host: loopbackHost(i), Seed: loopbackHost(0), Options: o}); err != nil {
 				b.Fatal(err)
 			}
 			b.Cleanup(l.process.Kill)
@@ -61,8 +74,33 @@ func benchTransports(b *testing.B, size int) {
 		pass(50 * time.Millisecond)
 	}
 	c.awaitOneView(b)
-	results := map[string][]float64{}
 	pass(20 * time.Second) // so that all have chosen their partners
+	return c
+}
+
+// reportFalseDeaths reports how many members of each cluster were declared down so far, and the sum
+// of the observers that have said so of each.
+func (c *clusters) reportFalseDeaths(b *testing.B) {
+	for _, name := range c.libraries {
+		members := c.members[name]
+		victims := map[int]bool{}
+		reports := 0
+		for _, observer := range members {
+			for i := range members {
+				if _, isDown := observer.down(loopbackHost(i), time.Time{}); isDown {
+					victims[i] = true
+				}
+			}
+			reports += observer.forgetDowns()
+		}
+		b.ReportMetric(float64(len(victims)), name+"-false-deaths")
+		b.ReportMetric(float64(reports), name+"-false-reports")
+	}
+}
+
+func benchTransports(b *testing.B, size int) {
+	c := joinOnLoopback(b, size, "selkie", overTLS)
+	results := map[string][]float64{}
 	for _, name := range c.libraries {
 		results[name+"-join-ms"] = []float64{c.processorTime(b, name)}
 	}
@@ -77,13 +115,7 @@ func benchTransports(b *testing.B, size int) {
 	if size <= 40 { // in a larger cluster, a member is not connected to all others
 		results["tls-KiB/peer"] = []float64{(c.memory(b, overTLS) - c.memory(b, "selkie")) / 1024 / float64(size-1)}
 	}
-	for _, name := range c.libraries {
-		deaths := 0
-		for _, l := range c.members[name] {
-			deaths += l.forgetDowns()
-		}
-		results[name+"-false-deaths"] = []float64{float64(deaths)}
-	}
+	c.reportFalseDeaths(b)
 	for victim := size - 1; victim >= size-5; victim-- {
 		for _, name := range c.libraries {
 			began, last := time.Now(), time.Duration(0)
@@ -91,7 +123,7 @@ func benchTransports(b *testing.B, size int) {
 			pass(2 * time.Second) // looking would take a core from the members
 			for _, l := range c.members[name][:victim] {
 				await(b, "all know of a death", func() bool {
-					at, isDown := l.down(host(victim), began)
+					at, isDown := l.down(loopbackHost(victim), began)
 					last = max(last, at.Sub(began))
 					return isDown
 				})
