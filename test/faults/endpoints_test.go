@@ -106,9 +106,6 @@ func (c *cluster) silentServer() {
 	for _, p := range cutOff {
 		c.separate(p.host, silent.host, udp|tcp)
 	}
-	// TODO: Among three members, the caller sometimes keeps the silent server for longer than this
-	// after several earlier cuts. The cause is not known. About one run in three shows it with
-	// -seed 22 -size small -with 'silent server' -without . and without the command repeat.
 	// A single link is noticed when one end probes the other, which takes at most two rounds of
 	// every second probe.
 	c.eventually(4*len(c.hosts)+10, func() *violation {

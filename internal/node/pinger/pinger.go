@@ -29,14 +29,17 @@ type Config struct {
 type Pinger struct {
 	cfg   Config
 	table *Table
+	limit *waitLimit
 }
 
 // New returns a pinger that has no evidence yet.
 func New(cfg Config) *Pinger {
-	n := &network{cfg: cfg}
-	table := NewTable(cfg.Directory, n, cfg.Loop.Core().Config().Period, cfg.Changed)
+	protocol := cfg.Loop.Core().Config()
+	limit := &waitLimit{period: protocol.Period, roundTrip: protocol.RoundTrip}
+	n := &network{cfg: cfg, limit: limit}
+	table := NewTable(cfg.Directory, n, protocol.Period, cfg.Changed)
 	n.answered = table.Answered
-	return &Pinger{cfg: cfg, table: table}
+	return &Pinger{cfg: cfg, table: table, limit: limit}
 }
 
 // hint schedules a ping to a member, unless nobody could use the result (rule P9).
@@ -114,6 +117,7 @@ func (p *Pinger) HandlePong(m link.Message) {
 	if !p.table.Answered(m.From.Addr(), sent, now, false) {
 		return
 	}
+	p.limit.noteAnswer(sent, now)
 	// A late answer may come from a process that was paused, so it changes only how long that
 	// member is waited for.
 	trips := p.cfg.Client.RoundTrips()
