@@ -249,15 +249,17 @@ func TestClustersOverConnections(t *testing.T) {
 	})
 	t.Run("power", func(t *testing.T) {
 		t.Parallel()
-		var listed []time.Duration
+		var listed, means []time.Duration
 		l.eachSeed(t, func(s *site) {
 			failed, others := s.drawServers(30)
-			listed = append(listed, s.observe(40*time.Second, powerCut(s, failed, others), failed).listed)
+			o := s.observe(40*time.Second, powerCut(s, failed, others), failed)
+			listed = append(listed, o.listed)
+			means = append(means, o.meanListed)
 		})
 		// The last ones often leave only with their verdicts, which occasionally take more than
 		// half a minute.
 		slices.Sort(listed)
-		t.Logf("they are listed for %v", listed)
+		t.Logf("the last one is listed for %v, and the average one for %v", listed, means)
 		assert.AtMost(t, "the median", listed[len(listed)/2], 20*time.Second)
 	})
 	t.Run("30 members", func(t *testing.T) {

@@ -179,6 +179,8 @@ func (s *site) lose(share float64) {
 type observation struct {
 	// listed is the last time at which one of them got an endpoint of a failed member.
 	listed time.Duration
+	// meanListed is for how long a caller got the endpoint of a failed member, on average.
+	meanListed time.Duration
 	// missing is the longest total time for which one of them lacked an endpoint of a healthy
 	// member.
 	missing time.Duration
@@ -209,6 +211,7 @@ func (s *site) observe(d time.Duration, callers, failed []int) (o observation) {
 	for range callers {
 		r := <-results
 		o.listed = max(o.listed, r.listed)
+		o.meanListed += r.meanListed / time.Duration(len(callers))
 		o.missing = max(o.missing, r.missing)
 	}
 	return o
@@ -217,10 +220,12 @@ func (s *site) observe(d time.Duration, callers, failed []int) (o observation) {
 func (s *site) follow(ctx context.Context, caller int, failed []int) (o observation) {
 	began := time.Now()
 	since := began
-	hasFailed, lacksHealthy := false, false
+	failedEndpoints := 0
+	lacksHealthy := false
 	account := func() {
-		if hasFailed {
+		if failedEndpoints > 0 {
 			o.listed = time.Since(began)
+			o.meanListed += time.Since(since) * time.Duration(failedEndpoints) / time.Duration(len(failed))
 		}
 		if lacksHealthy {
 			o.missing += time.Since(since)
@@ -230,7 +235,7 @@ func (s *site) follow(ctx context.Context, caller int, failed []int) (o observat
 	for set := range s.nodes[caller].WatchEndpoints(ctx, "web") {
 		account()
 		healthy := slices.DeleteFunc(set.All(), func(e selkie.Endpoint) bool { return slices.Contains(failed, indexOf(e.Addr)) })
-		hasFailed = len(healthy) < set.Len()
+		failedEndpoints = set.Len() - len(healthy)
 		lacksHealthy = len(healthy) < s.size-s.callers-len(failed)
 	}
 	account()

@@ -68,7 +68,7 @@ func percentile(all []time.Duration, p int) time.Duration {
 	return slices.Sorted(slices.Values(all))[len(all)*p/100]
 }
 
-// measure runs all workloads on one cluster, and prints or checks their figures.
+// measure runs all workloads in one condition, and prints or checks their figures.
 func measure(t *testing.T, n network, size int) {
 	t.Run(fmt.Sprintf("%d members, %v", size, n), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
@@ -80,6 +80,13 @@ func measure(t *testing.T, n network, size int) {
 			if size == sizes[0] {
 				c.figures = append(c.figures, measureCopy(t, n, size))
 			}
+			for _, f := range c.figures {
+				f.report(t)
+			}
+		})
+		synctest.Test(t, func(t *testing.T) {
+			c := startCluster(t, n, size)
+			c.measureLongerPaths()
 			for _, f := range c.figures {
 				f.report(t)
 			}

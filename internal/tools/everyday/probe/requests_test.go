@@ -43,7 +43,8 @@ func (c *cluster) request(l load) (took []time.Duration, failed int) {
 	return took, failed
 }
 
-// measureRequests runs the workloads of requests. It leaves the network with longer paths.
+// measureRequests runs the workloads of requests. It ends with an outage, which leaves the
+// connections slow.
 func (c *cluster) measureRequests() {
 	limit, isUDP := c.roundTrip, !c.isTLS
 	bound := boundIf(c.isPlain(), limit+2*ms)
@@ -69,8 +70,13 @@ func (c *cluster) measureRequests() {
 		c.paths.Change(func(all *simnet.Conditions) { all.Cut = nil })
 		sleep(limit + 100*ms)
 	})
-	sleep(10 * time.Second)
-	c.measureRecovery("Of 1,500 requests after the round trip has risen fivefold, those that fail", max(500*ms, 2*5*limit), func() {
+}
+
+// measureLongerPaths counts the requests that fail after the round trip has risen. It needs a new
+// cluster, because a connection that has lost segments keeps a small congestion window for long.
+func (c *cluster) measureLongerPaths() {
+	timeout := max(500*ms, 2*5*c.roundTrip)
+	c.measureRecovery("Of 1,500 requests after the round trip has risen fivefold, those that fail", timeout, func() {
 		c.paths.Change(func(all *simnet.Conditions) { all.Latency, all.ZoneLatency = 5*all.Latency, 5*all.ZoneLatency })
 	})
 }
