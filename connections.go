@@ -70,7 +70,7 @@ func (c connections) noteLoad(core loop.Core, budget *pace.Budget) {
 
 // attach gives the transport access to the member list, and callbacks for broken connections and
 // incompatible peers.
-func (c connections) attach(view func() *view, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
+func (c connections) attach(view func() *view, hasKey func() bool, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
 	if c.transport == nil {
 		return
 	}
@@ -78,6 +78,7 @@ func (c connections) attach(view func() *view, broken func(ID), stranger func(ne
 		Addr:     func() netip.AddrPort { return view().self.Addr() },
 		IsMember: func(at netip.AddrPort) bool { return view().isActive(at) },
 		Stranger: stranger,
+		HasKey:   hasKey,
 		Broken: func(at netip.AddrPort) {
 			id, _ := identity.At(at, 0) // no member has the zero identity
 			if m, ok := view().find(id.Addr()); ok && !m.Self {

@@ -64,6 +64,9 @@ type Node struct {
 	// Stranger is told of a node on another transport. The port is 0 if that has called us. It may
 	// wait.
 	Stranger func(netip.AddrPort, Kind)
+	// HasKey reports whether the node has a key, with which its peers count the second copy of a
+	// datagram as a replay.
+	HasKey func() bool
 }
 
 // A Status is the state of a [Transport]. Its texts are empty where all is well.

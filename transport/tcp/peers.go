@@ -53,7 +53,8 @@ func (s *peers) send(datagram []byte, to netip.AddrPort) error {
 	defer s.mu.Unlock()
 	if p := s.routes[to]; p != nil {
 		s.replaceIfStalled(p)
-		if s.replacing[to] == p { // Either connection may be the first to work.
+		// Either connection may be the first to work, but a copy must not raise the alarm for replays.
+		if s.replacing[to] == p && !s.node.Load().HasKey() {
 			s.dialling[to].addCopy(datagram)
 		}
 		return p.send(datagram)

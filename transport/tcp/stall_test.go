@@ -112,6 +112,18 @@ func TestAStalledConnectionIsReplacedOnceInTenSeconds(t *testing.T) {
 	})
 }
 
+func TestANodeWithAKeySendsNoDatagramTwice(t *testing.T) {
+	withOldConnection(t, func(t *testing.T, a, b *stallingEnd) {
+		node := *a.node.Load()
+		node.HasKey = func() bool { return true }
+		a.Attach(node)
+		old := a.stallAndSend(b)
+		elapse(time.Second)
+		assert.Equal(t, "replaced", a.routeTo(b) != old, true)
+		assert.Equal(t, "datagrams", len(b.got), 1)
+	})
+}
+
 func TestNoFurtherConnectionRemainsIfBothSidesReplace(t *testing.T) {
 	withOldConnection(t, func(t *testing.T, a, b *stallingEnd) {
 		before := len(a.open.all())

@@ -150,6 +150,7 @@ func newTransport(network Network, cfg Config) (*Transport, error) {
 	t.node.Store(&tcplink.Node{
 		Addr: network.LocalAddr, IsMember: func(netip.AddrPort) bool { return false },
 		Broken: func(netip.AddrPort) {}, Stranger: func(netip.AddrPort, tcplink.Kind) {},
+		HasKey: func() bool { return false },
 	})
 	t.peers = newPeers(cmp.Or(cfg.MaxConns, 2048), &t.node, &t.dropped, func(to netip.AddrPort, why purpose) {
 		t.workers.start(func() { t.connect(to, why) })

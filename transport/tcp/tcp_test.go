@@ -58,6 +58,7 @@ func endOf(t *testing.T, transport *Transport) *end {
 	e.Attach(tcplink.Node{
 		Addr: e.LocalAddr, IsMember: func(at netip.AddrPort) bool { return at == addr(2) },
 		Broken: func(at netip.AddrPort) { e.broken <- at }, Stranger: func(netip.AddrPort, tcplink.Kind) {},
+		HasKey: func() bool { return false },
 	})
 	t.Cleanup(func() { e.Close() })
 	go func() {

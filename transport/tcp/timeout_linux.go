@@ -24,6 +24,9 @@ func limitUnacknowledged(socket *net.TCPConn, limit time.Duration) (ok bool) {
 
 // isRetransmitting reports whether the system has sent data again after a timeout, and still has no
 // acknowledgement for it.
+//
+// TODO: Linux puts off its retransmissions while new segments follow each other within about 100 ms
+// and fit into the congestion window. Such traffic delays both this sign and the user timeout.
 func isRetransmitting(socket *net.TCPConn) bool {
 	if socket == nil {
 		return false

@@ -153,6 +153,9 @@ func (d *Datagrams) Send(to swim.ID, channel uint8, payload []byte) {
 // Overhead returns the maximum number of bytes that the envelope adds. Any goroutine may call it.
 func (d *Datagrams) Overhead() int { return d.envelope.Overhead() }
 
+// MayEncrypt reports whether the envelope has or has had a key. Any goroutine may call it.
+func (d *Datagrams) MayEncrypt() bool { return d.Overhead() == sealed.Overhead }
+
 // MaxOverhead returns the value that Overhead would have with an encryption key. Any goroutine may
 // call it.
 func (d *Datagrams) MaxOverhead() int {
