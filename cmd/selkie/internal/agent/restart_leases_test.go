@@ -49,9 +49,9 @@ func TestRestartsKeepALeasedServiceUntilItsExpiryAndGrantNothing(t *testing.T) {
 		assert.Equal(t, "leases that count as held", len(g.leases.local.list()), 0)
 		assert.Equal(t, "exempt from a drain", g.leases.local.isHeldBy("job", "ann"), false)
 
-		time.Sleep(2*time.Second - 1)
+		time.Sleep(2*time.Second - time.Nanosecond)
 		wantLeasedOffers(t, g, "before the expiry", 1)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		wantLeasedOffers(t, g, "at the expiry", 0)
 		log.Want(t)
 	})
