@@ -59,12 +59,9 @@ const (
 	forStall                   // The present connection has stalled.
 )
 
-// dialFor returns a connection that is ready for its handshake, or nil.
-func (t *Transport) dialFor(why purpose, to netip.AddrPort) *conn {
-	if why == forStall {
-		return t.dialReplacement(to)
-	}
-	ctx, cancel := context.WithTimeout(t.ctx, dialTime)
+// dialWithin returns a connection that is ready for its handshake, or nil.
+func (t *Transport) dialWithin(limit time.Duration, to netip.AddrPort) *conn {
+	ctx, cancel := context.WithTimeout(t.ctx, limit)
 	defer cancel()
 	c, _ := t.dial(ctx, to) // The next datagram dials again.
 	return c
@@ -73,7 +70,12 @@ func (t *Transport) dialFor(why purpose, to netip.AddrPort) *conn {
 // connect opens a connection for the datagrams to an address.
 func (t *Transport) connect(to netip.AddrPort, why purpose) {
 	defer t.peers.endDial(to)
-	c := t.dialFor(why, to)
+	var c *conn
+	if why == forStall {
+		c = t.dialReplacement(to)
+	} else {
+		c = t.dialWithin(dialTime, to)
+	}
 	if c == nil {
 		return
 	}

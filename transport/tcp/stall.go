@@ -1,7 +1,6 @@
 package tcp
 
 import (
-	"context"
 	"net/netip"
 	"time"
 )
@@ -15,13 +14,10 @@ import (
 // as without a replacement. A handshake begins only if a dial succeeds while the stall lasts.
 
 const (
-	// stallInterval is the least time between two checks of a connection, and the time between two
-	// dials of its replacement. It does not divide the second after which the system repeats a
-	// dial, or two dials would succeed at once when an outage ends.
+	// stallInterval is the least time between two checks of a connection, and the time in which a
+	// dial of its replacement must succeed. A slower dial has waited in a full queue, where a
+	// handshake would only add to the load.
 	stallInterval = 300 * time.Millisecond
-	// replacementTime limits the dials for one stall. They go on after the old connection has timed
-	// out, because that is when its peer is about to be declared down.
-	replacementTime = 2 * patience
 	// maxReplacements is how many connections may be replaced at a time. Others wait for a place,
 	// or time out.
 	maxReplacements = 8
@@ -46,54 +42,34 @@ func (s *peers) replaceIfStalled(p *packets) {
 	}
 }
 
-// needsReplacement reports whether the stalled connection to an address has neither recovered nor
-// been replaced by the other side.
-func (s *peers) needsReplacement(to netip.AddrPort) bool {
+// stallOf reports whether the connection that is being replaced is still in use and stalled, and
+// whether the address has any connection.
+func (s *peers) stallOf(to netip.AddrPort) (lasts, isConnected bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.routes[to]
-	return p == nil || (p == s.replacing[to] && s.isStalled(p))
+	return p == s.replacing[to] && s.isStalled(p), p != nil
 }
 
-// dialReplacement dials an address at short intervals, because the system would repeat a lost
-// request only after a second. It returns nil if a dial is rejected, the time is up, or the
-// connection is no longer needed.
+// dialReplacement dials an address again and again while its connection is stalled, because the
+// system would repeat a lost request only after a second. It returns nil if a dial is rejected, or
+// if the connection recovers or is replaced by the other side.
 func (t *Transport) dialReplacement(to netip.AddrPort) *conn {
-	ctx, cancel := context.WithTimeout(t.ctx, replacementTime)
-	defer cancel()
-	results := make(chan *conn)
-	for ctx.Err() == nil && t.peers.needsReplacement(to) {
-		t.workers.start(func() { t.tryDial(ctx, to, results) })
-		select {
-		case c := <-results:
-			// On a path that is merely slow or lossy, the acknowledgement has come first.
-			if t.peers.needsReplacement(to) {
-				return c
-			}
+	for {
+		began := time.Now()
+		c := t.dialWithin(stallInterval, to)
+		lasts, isConnected := t.peers.stallOf(to)
+		switch {
+		case isConnected && !lasts:
 			t.discard(c)
 			return nil
-		case <-time.After(stallInterval):
-		case <-ctx.Done():
+		case c != nil:
+			return c
+		case !isConnected: // The old connection has timed out, so a slow one is welcome too.
+			return t.dialWithin(dialTime, to)
+		case time.Since(began) < stallInterval: // The dial was rejected.
+			return nil
 		}
-	}
-	return nil
-}
-
-// tryDial dials once. It sends the connection to results, or nil after a rejection, and nothing if
-// there is no answer.
-func (t *Transport) tryDial(ctx context.Context, to netip.AddrPort, results chan<- *conn) {
-	attempt, cancel := context.WithCancel(ctx)
-	defer cancel()
-	timeout := time.AfterFunc(dialTime, cancel)
-	defer timeout.Stop()
-	c, err := t.dial(attempt, to)
-	if err != nil && attempt.Err() != nil {
-		return
-	}
-	select {
-	case results <- c:
-	case <-ctx.Done():
-		t.discard(c)
 	}
 }
 

@@ -20,9 +20,9 @@ import (
 // what becomes of dials. The connections in fact go on delivering.
 type stallingEnd struct {
 	*end
-	stalled            sync.Map // Its keys are *packets.
-	dials              atomic.Int32
-	isCut, isRejecting atomic.Bool
+	stalled                    sync.Map // Its keys are *packets.
+	dials                      atomic.Int32
+	isCut, isSlow, isRejecting atomic.Bool
 }
 
 type stallingNetwork struct {
@@ -38,6 +38,13 @@ func (n stallingNetwork) Dial(ctx context.Context, to netip.AddrPort) (net.Conn,
 	if n.owner.isCut.Load() {
 		<-ctx.Done()
 		return nil, ctx.Err()
+	}
+	if n.owner.isSlow.Load() {
+		select {
+		case <-time.After(2 * stallInterval):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 	return n.Network.Dial(ctx, to)
 }
@@ -150,16 +157,26 @@ func TestAConnectionThatRecoversDuringTheDialStays(t *testing.T) {
 	})
 }
 
-func TestAReplacementOpensSoonAfterAnOutageThatBrokeTheConnection(t *testing.T) {
+func TestAReplacementOpensSoonAfterAnOutage(t *testing.T) {
 	withOldConnection(t, func(t *testing.T, a, b *stallingEnd) {
 		a.isCut.Store(true)
 		old := a.stallAndSend(b)
-		elapse(patience)
-		old.close()
-		elapse(time.Second)
-		assert.Equal(t, "broken connections", len(a.broken), 1)
+		elapse(2 * time.Second)
 		a.isCut.Store(false)
 		elapse(stallInterval)
+		assert.Equal(t, "replaced", a.routeTo(b) != old, true)
+	})
+}
+
+func TestASlowDialReplacesOnlyAConnectionThatHasEnded(t *testing.T) {
+	withOldConnection(t, func(t *testing.T, a, b *stallingEnd) {
+		a.isSlow.Store(true)
+		old := a.stallAndSend(b)
+		elapse(patience)
+		assert.Equal(t, "kept", a.routeTo(b) == old, true)
+		old.close()
+		elapse(dialTime)
+		assert.Equal(t, "broken connections", len(a.broken), 1)
 		assert.Equal(t, "connected", a.routeTo(b) != nil, true)
 	})
 }
@@ -190,12 +207,17 @@ func TestDialsToDeadMachinesAreBounded(t *testing.T) {
 		for _, other := range others {
 			a.stallAndSend(other)
 		}
+		elapse(patience)
+		for _, other := range others[:maxReplacements] {
+			a.routeTo(other).close() // The system gives up.
+		}
 		elapse(time.Minute)
-		assert.AtMost(t, "dials", int(a.dials.Load()), maxReplacements*int(replacementTime/stallInterval+1))
+		assert.AtMost(t, "dials", int(a.dials.Load()), maxReplacements*int(patience/stallInterval+2))
 
 		a.isCut.Store(false)
-		old := a.stallAndSend(others[0])
+		waiting := others[maxReplacements]
+		old := a.stallAndSend(waiting)
 		elapse(time.Second)
-		assert.Equal(t, "replaced afterwards", a.routeTo(others[0]) != old, true)
+		assert.Equal(t, "replaced afterwards", a.routeTo(waiting) != old, true)
 	})
 }
