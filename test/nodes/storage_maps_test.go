@@ -130,7 +130,7 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 		}
 		assert.Must(t, os.RemoveAll(obstacle))
 		assert.Must(t, nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir)).Close())
-		if content, _ = os.ReadFile(filepath.Join(dir, statefile.Name)); bytes.Contains(content, []byte("maps")) {
+		if content, _ = os.ReadFile(filepath.Join(dir, statefile.Name)); bytes.Contains(content, []byte(`"maps":`)) {
 			t.Errorf("the state still has the maps: %s", content)
 		}
 		wantEntries(t, afterCrash(t, dir), "m", "k=v")
