@@ -24,10 +24,6 @@ func (c connections) status() tcplink.Status {
 	return c.transport.Status()
 }
 
-func init() {
-	tcplink.PeersOf = func(node any) []tcplink.Peer { return node.(*Node).connections.peers() }
-}
-
 func (c connections) peers() []tcplink.Peer {
 	if c.transport == nil {
 		return nil

@@ -111,22 +111,6 @@ func (n *Node) resolution() (*resolution, error) {
 	return r, nil
 }
 
-// An endpointsVersion has all that the answers of a resolution depend on.
-type endpointsVersion struct {
-	listing      *listing
-	knowledge    insight.Knowledge
-	knowsCluster bool
-}
-
-// endpointsVersion implements [insight.EndpointsVersion].
-func (n *Node) endpointsVersion() any {
-	r, err := n.resolution()
-	if err != nil {
-		return nil
-	}
-	return endpointsVersion{listing: r.listing, knowledge: r.report.Knowledge, knowsCluster: r.report.Why == nil}
-}
-
 // reportForCallers is like report, except that a node that has left still trusts its member list,
 // because the application may have calls to finish. It runs on the event loop.
 func (n *Node) reportForCallers() insight.Report {

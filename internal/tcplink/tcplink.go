@@ -34,10 +34,6 @@ type Peer struct {
 	Expiry                  time.Time // of the certificate, or of one above it
 }
 
-// PeersOf returns the peers of a *selkie.Node, without adding to its public API. Package selkie
-// sets it.
-var PeersOf func(node any) []Peer
-
 // A Handle is embedded in a transport of a program. It leads to the [Transport], and adds no method
 // that others can call.
 type Handle struct{ to Transport }

@@ -33,7 +33,7 @@ func TestProblemWithSeedsHasTheRemedyForItsCause(t *testing.T) {
 			nodetest.Cut(network, simnet.UDP|simnet.TCP, nodetest.Around("10.0.0.2:1"))
 			n := nodetest.Start(t, network, "10.0.0.1:1", nodetest.Seeds("10.0.0.1:1", "10.0.0.2:1"), func(c *selkie.Config) { c.StrictBootstrap = test.isStrict })
 			time.Sleep(time.Minute)
-			assert.Equal(t, name, insight.Problems(n)[0].Causes[0].Kind, test.want)
+			assert.Equal(t, name, insight.Of(n).Problems()[0].Causes[0].Kind, test.want)
 		})
 	}
 }

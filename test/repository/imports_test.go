@@ -43,7 +43,7 @@ var rooms = []room{
 	{path: "internal/inspect", ours: []string{"swim", "internal/tcplink"}, noWorld: true},
 	{path: "internal/access", ours: []string{"internal/concern", "internal/escape", "internal/input", "internal/inspect", "internal/nokey", "internal/tcplink"}, noWorld: true},
 	{path: "internal/api/describe", ours: []string{".", "swim", "client", "internal/catalog", "internal/escape", "internal/explain", "internal/insight", "internal/wallclock", "internal/servicetag"}},
-	{path: "internal/insight", ours: []string{"swim", "internal/catalog", "internal/concern"}},
+	{path: "internal/insight", ours: []string{"swim", "internal/catalog", "internal/concern", "internal/tcplink"}},
 	{path: "internal/concern", ours: []string{"internal/nokey"}, noWorld: true},
 	{path: "internal/catalog", ours: []string{"swim", "internal/servicetag"}, noWorld: true},
 	{path: "internal/api/server", ours: []string{".", "swim", "transport/mem", "transport/sealed", "client", "internal"}},

@@ -80,7 +80,7 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 // Resolved marks offers as stale, silent or avoided according to a node's endpoints in sets, which
 // may be a moment newer. It leaves a service's offers unchanged if sets has no entry for that
 // service.
-func Resolved(node *selkie.Node, offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
+func Resolved(node insight.Node, offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
 	type place struct {
 		service      string
 		addr, member netip.AddrPort
@@ -88,7 +88,7 @@ func Resolved(node *selkie.Node, offers []client.Service, sets map[string]selkie
 	chosen := make(map[place]selkie.Endpoint)
 	fences := make(map[string]catalog.Fence, len(sets))
 	for name, set := range sets {
-		fences[name] = insight.FenceOf(node, name)
+		fences[name] = node.Fence(name)
 		for _, e := range set.All() {
 			chosen[place{name, e.Addr, e.Member().Addr()}] = e
 		}

@@ -64,7 +64,7 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 		return nil, err
 	}
 	defer cancel()
-	report := insight.Of(s.node)
+	report := s.insight.Report()
 	evidence.Incomplete = whyIncomplete(report.Why)
 	if report.Knowledge == insight.CutOff {
 		evidence.Incomplete = "it is cut off"
@@ -73,7 +73,7 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 	if evidence.Members[0].Unknown != "" {
 		return nil, WithStatus(http.StatusServiceUnavailable, "this member has not answered itself: it is leaving, or too busy")
 	}
-	forgotten := insight.Forgotten(s.node)
+	forgotten := s.insight.Forgotten()
 	evidence.Members = access.WithUnlisted(evidence.Members, func(a inspect.Absent) bool { return forgotten[a.Addr] || (a.HasLeft && req.IgnoreLeft) })
 	return access.Judge(evidence), nil
 }
@@ -122,7 +122,7 @@ func (s *Server) askMemberForAccess(ctx context.Context, m selkie.Member, questi
 	case selkie.Left:
 		return inspect.Access{}, access.Left
 	}
-	canAnswer, err := insight.AnswersAccess(ctx, s.node, m.ID)
+	canAnswer, err := s.insight.AnswersAccess(ctx, m.ID)
 	if err != nil {
 		return inspect.Access{}, access.Silent
 	}

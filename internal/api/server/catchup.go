@@ -29,10 +29,10 @@ var errNoContact = errors.New("this member reaches none of the other members")
 // back from one is alive long before it has copied what it missed.
 func (s *Server) catchUp(r *http.Request) error {
 	isPending := func(r insight.Report) bool { return r.IsAboutToKnow || (r.HasAnswer && r.Why != nil) }
-	report := insight.Of(s.node)
+	report := s.insight.Report()
 	if isPending(report) {
 		s.waitWhile(r.Context(), api.KnowTime, isPending)
-		report = insight.Of(s.node)
+		report = s.insight.Report()
 	}
 	if report.Why != nil {
 		return report.Why
@@ -47,7 +47,7 @@ func (s *Server) catchUp(r *http.Request) error {
 			if !s.reaches(ctx, source) {
 				continue
 			}
-			err := insight.CatchUp(ctx, s.node, source.ID)
+			err := s.insight.CatchUp(ctx, source.ID)
 			if err == nil {
 				return nil
 			}

@@ -20,16 +20,16 @@ type inventory struct {
 	zones    map[netip.AddrPort]string
 
 	// The inventory was made from these.
-	version any
+	version insight.EndpointsVersion
 	meant   []selkie.Service
 }
 
 // inventory returns the current inventory.
 func (s *Server) inventory() *inventory {
-	version := insight.EndpointsVersion(s.node) // Ask first, so that the members are at least as recent.
+	version := s.insight.EndpointsVersion() // Ask first, so that the members are at least as recent.
 	meant := s.meantServices()
 	latest := s.latestInventory.Load()
-	if latest != nil && version != nil && latest.version == version && slices.Equal(latest.meant, meant) {
+	if latest != nil && version.Matches(latest.version) && slices.Equal(latest.meant, meant) {
 		return latest
 	}
 	inv := s.newInventory(slices.Collect(s.node.Members()), meant)
@@ -48,7 +48,7 @@ func (s *Server) newInventory(members []selkie.Member, meant []selkie.Service) *
 		}
 	}
 	inv.unmarked = offers
-	inv.offers = describe.Resolved(s.node, slices.Clone(offers), sets)
+	inv.offers = describe.Resolved(s.insight, slices.Clone(offers), sets)
 	for _, m := range members {
 		if zone := describe.Zone(m); zone != "" {
 			inv.zones[m.Addr()] = zone

@@ -40,7 +40,7 @@ func (s *Server) whileWaiting(ctx context.Context, limit time.Duration, wait fun
 // that has ceased.
 func (s *Server) waitWhile(ctx context.Context, limit time.Duration, isPending func(insight.Report) bool) bool {
 	err := s.whileWaiting(ctx, limit, func(ctx context.Context) error {
-		return insight.AwaitReport(ctx, s.node, func(r insight.Report) bool { return !isPending(r) })
+		return s.insight.AwaitReport(ctx, func(r insight.Report) bool { return !isPending(r) })
 	})
 	return err == nil
 }
@@ -50,12 +50,12 @@ func isAboutToKnow(r insight.Report) bool { return r.IsAboutToKnow }
 // bestReport returns the node's report, for which it waits if the node is about to know its
 // cluster.
 func (s *Server) bestReport(r *http.Request) insight.Report {
-	report := insight.Of(s.node)
+	report := s.insight.Report()
 	if !report.IsAboutToKnow {
 		return report
 	}
 	s.waitWhile(r.Context(), api.KnowTime, isAboutToKnow)
-	return insight.Of(s.node)
+	return s.insight.Report()
 }
 
 func refuseUnknown(w http.ResponseWriter, part string, why error) {

@@ -33,7 +33,7 @@ func (s *Server) listMaps(ctx context.Context, w http.ResponseWriter, read func(
 	defer cancel()
 	mayWait := true
 	for {
-		report := insight.Of(s.node) // Ask before reading the maps, so that they are at least as recent.
+		report := s.insight.Report() // Ask before reading the maps, so that they are at least as recent.
 		if !report.MayLackEntries {
 			read("")
 			return true
@@ -45,7 +45,7 @@ func (s *Server) listMaps(ctx context.Context, w http.ResponseWriter, read func(
 		hasPartOfFirstCopy := report.HasAnswer && report.LacksMaps && !report.HasSavedMaps
 		isFound := !hasPartOfFirstCopy && read(whyIncomplete(report.Why))
 		switch {
-		case !report.HasAnswer && insight.Of(s.node).HasAnswer:
+		case !report.HasAnswer && s.insight.Report().HasAnswer:
 			// A copy may have begun while the maps were read, so they are read again.
 		case isFound:
 			w.Header().Set(incompleteHeader, "true")

@@ -110,7 +110,7 @@ func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
 	}
 	m := s.node.Map(r.PathValue("map"))
 	written := api.Written{Synced: req.Sync}
-	if _, exists := m.Get(req.Key); req.Deleted && !exists && !insight.Of(s.node).MayLackEntries {
+	if _, exists := m.Get(req.Key); req.Deleted && !exists && !s.insight.Report().MayLackEntries {
 		written.Warning = api.NoSuchKey(req.Key)
 	}
 	err := s.write(r.Context(), m, req)

@@ -13,7 +13,6 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -58,7 +57,7 @@ func (s *Server) sceneOf(inv *inventory, quote quoter, isFull bool) *explain.Sce
 	}
 	scene := s.events.History.Scene(time.Now(), members)
 	scene.Activity = &s.events.activity
-	for _, at := range insight.Of(s.node).Refused {
+	for _, at := range s.insight.Report().Refused {
 		scene.Refused = append(scene.Refused, at.String())
 	}
 	return scene

@@ -15,7 +15,6 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/insight"
-	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
@@ -65,7 +64,7 @@ func (s *Server) revocationLists() []client.RevocationList {
 
 func (s *Server) peerCertificates() []client.PeerCertificate {
 	all := []client.PeerCertificate{}
-	for _, p := range tcplink.PeersOf(s.node) {
+	for _, p := range s.insight.Peers() {
 		all = append(all, client.PeerCertificate{Addr: p.Addr.String(), Subject: p.Subject, Issuer: p.Issuer, Serial: p.Serial, Expiry: p.Expiry})
 	}
 	return all
@@ -97,9 +96,9 @@ func (s *Server) getWarnings(w http.ResponseWriter, _ *http.Request) { Answer(w,
 
 func (s *Server) warnings() []api.Warning {
 	all := []api.Warning{}
-	if text := insight.FruitlessSeeds(s.node); text != "" {
+	if text := s.insight.FruitlessSeeds(); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
-	} else if r := insight.Of(s.node); r.Knowledge == insight.Partial && len(s.node.Problems()) == 0 { // A problem soon replaces this.
+	} else if r := s.insight.Report(); r.Knowledge == insight.Partial && len(s.node.Problems()) == 0 { // A problem soon replaces this.
 		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + r.Why.Error()})
 	}
 	if s.cfg.Warnings != nil {
@@ -111,7 +110,7 @@ func (s *Server) warnings() []api.Warning {
 // problems returns the current problems of the node and of its program.
 func (s *Server) problems() []concern.Problem {
 	all := []concern.Problem{}
-	for _, p := range insight.Problems(s.node) {
+	for _, p := range s.insight.Problems() {
 		p.Since = wallclock.Of(p.Since)
 		all = append(all, p)
 	}

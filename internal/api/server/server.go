@@ -19,6 +19,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/webui"
+	"github.com/selkie-go/selkie/internal/insight"
 )
 
 // A Config has the settings of a Server. The zero value is valid.
@@ -66,6 +67,7 @@ type Routes map[string]http.HandlerFunc
 // A Server is the handler of the API. Its goroutines and streams end when the node is closed.
 type Server struct {
 	node    *selkie.Node
+	insight insight.Node
 	cfg     Config
 	started time.Time
 	events  *EventLog
@@ -89,7 +91,10 @@ func New(node *selkie.Node, cfg Config) *Server {
 	if cfg.Drainer == nil {
 		cfg.Drainer = nodeDrainer{node}
 	}
-	s := &Server{node: node, cfg: cfg, started: time.Now(), events: cfg.Events, guard: newGuard(cfg)}
+	s := &Server{
+		node: node, insight: insight.Of(node),
+		cfg: cfg, started: time.Now(), events: cfg.Events, guard: newGuard(cfg),
+	}
 	if s.events == nil {
 		s.events = NewEventLog()
 		go s.events.Follow(node, slog.New(slog.DiscardHandler))

@@ -74,7 +74,7 @@ func (s *Server) awaitServices(r *http.Request, q serviceQuery) ([]client.Servic
 
 // listServices returns the answer to a query, or why the member does not know it.
 func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
-	report := insight.Of(s.node)        // Ask before reading the endpoints, so that they are at least as recent.
+	report := s.insight.Report()        // Ask before reading the endpoints, so that they are at least as recent.
 	needsAll := q.name == "" || q.watch // A mirroring client would mistake our own offers for the full list.
 	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
 		return nil, report.Why
@@ -99,7 +99,7 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	case q.all && q.name == "":
 		return slices.Clone(inv.offers), nil
 	case q.all: // The rules for endpoints apply to the selected instances alone.
-		return describe.Resolved(s.node, inv.selected(q.name), sets), nil
+		return describe.Resolved(s.insight, inv.selected(q.name), sets), nil
 	}
 	endpoints := []client.Service{}
 	for _, name := range names {
@@ -163,14 +163,14 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 	defer review.Stop()
 	defer keep.Stop()
 	updates := serviceUpdates{server: s, query: q}
-	pinged := insight.NextEndpoints(s.node)
+	pinged := s.insight.NextEndpoints()
 	for {
 		var line []byte // An empty line shows that the stream is alive.
 		select {
 		case <-changed:
 			line = updates.next()
 		case <-pinged:
-			pinged = insight.NextEndpoints(s.node)
+			pinged = s.insight.NextEndpoints()
 			line = updates.next()
 		case <-review.C:
 			line = updates.next()
@@ -193,19 +193,19 @@ type serviceUpdates struct {
 
 	// The latest answer, and what it was made from.
 	line    []byte
-	version any
+	version insight.EndpointsVersion
 	meant   []selkie.Service
 }
 
 // next returns the answer to the query in JSON, or nil if it is unknown or the same as the last
 // one.
 func (u *serviceUpdates) next() []byte {
-	version := insight.EndpointsVersion(u.server.node) // Ask first, so that the answer is at least as recent.
+	version := u.server.insight.EndpointsVersion() // Ask first, so that the answer is at least as recent.
 	var meant []selkie.Service
 	if u.query.all { // Offers that do not fit into the tags change without the member.
 		meant = u.server.meantServices()
 	}
-	if version != nil && version == u.version && slices.Equal(meant, u.meant) {
+	if version.Matches(u.version) && slices.Equal(meant, u.meant) {
 		return nil
 	}
 	offers, err := u.server.listServices(u.query)

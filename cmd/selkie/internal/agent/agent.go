@@ -43,16 +43,17 @@ type agent struct {
 	tokens   tokenSet
 	refusals *refusalLog
 
-	log    *slog.Logger // never blocks
-	lines  *logqueue.Queue
-	tap    logTap
-	level  slog.LevelVar
-	node   *selkie.Node
-	events *server.EventLog
-	tags   *tagStore
-	keys   *keyring
-	hooks  []*hook
-	left   chan struct{} // gets a value after 'selkie leave'
+	log     *slog.Logger // never blocks
+	lines   *logqueue.Queue
+	tap     logTap
+	level   slog.LevelVar
+	node    *selkie.Node
+	insight insight.Node // insight is set together with node.
+	events  *server.EventLog
+	tags    *tagStore
+	keys    *keyring
+	hooks   []*hook
+	left    chan struct{} // gets a value after 'selkie leave'
 
 	signals        *signals
 	host           *hostWatcher
@@ -121,6 +122,7 @@ func (g *agent) run(ctx context.Context) error {
 		return g.set.rephrase(err)
 	}
 	defer g.node.Close()
+	g.insight = insight.Of(g.node)
 	if err := g.leases.start(g.node, g.started.group); err != nil {
 		return errors.Join(err, g.leave(context.WithoutCancel(ctx), false))
 	}
@@ -178,7 +180,7 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	started := time.Now()
 	for _, command := range g.set.onEvent {
 		h := newHook(command, g.log, g.handlerEnv)
-		h.isInformed = func() bool { return mayActOn(insight.Of(g.node), started) }
+		h.isInformed = func() bool { return mayActOn(g.insight.Report(), started) }
 		h.useSnapshots(snapshotsOf(g.node))
 		g.hooks = append(g.hooks, h)
 		g.events.Listen(h.push)

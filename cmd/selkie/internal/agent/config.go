@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/input"
-	"github.com/selkie-go/selkie/internal/insight"
 )
 
 // DefaultPort is used if --bind names no port.
@@ -27,8 +26,8 @@ func (g *agent) config() selkie.Config {
 	}
 	g.started.logRisks(g.log)
 	g.keys = &keyring{log: g.log, file: g.started.keys, now: time.Now}
-	g.keys.isTooOld = func(ctx context.Context, id selkie.ID) bool { return insight.IsTooOldForFirstKey(ctx, g.node, id) }
-	g.keys.announce = func(ends map[string]time.Time) { insight.SetRetiredKeys(g.node, ends) }
+	g.keys.isTooOld = func(ctx context.Context, id selkie.ID) bool { return g.insight.IsTooOldForFirstKey(ctx, id) }
+	g.keys.announce = func(ends map[string]time.Time) { g.insight.SetRetiredKeys(ends) }
 	if g.started.keys != nil && cfg.Keys[0] != selkie.NoKey() {
 		g.log.Info("packets are encrypted", "key", cfg.Keys[0].ID().String(), "accepted", len(cfg.Keys))
 	}

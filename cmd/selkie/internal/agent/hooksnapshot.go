@@ -28,8 +28,9 @@ func mayActOn(r insight.Report, started time.Time) bool {
 
 func snapshotsOf(node *selkie.Node) snapshotSource {
 	started := time.Now()
+	internals := insight.Of(node)
 	return func() (server.Event, bool) {
-		report := insight.Of(node) // The report is read first, so that the list of members is at least as recent.
+		report := internals.Report() // The report is read first, so that the list of members is at least as recent.
 		if !mayActOn(report, started) {
 			return server.Event{}, false
 		}

@@ -78,7 +78,7 @@ func (h *host) start() {
 	}
 	h.node, h.keys = node, &keyring{log: slog.New(slog.DiscardHandler), file: p.keys, now: time.Now, quiet: 10 * time.Second}
 	h.keys.isTooOld = func(_ context.Context, _ selkie.ID) bool { return false }
-	h.keys.announce = func(ends map[string]time.Time) { insight.SetRetiredKeys(node, ends) }
+	h.keys.announce = insight.Of(node).SetRetiredKeys
 	h.keys.attach(node, p.node.Keys)
 	h.t.Cleanup(h.keys.close)
 }

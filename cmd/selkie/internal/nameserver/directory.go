@@ -26,12 +26,15 @@ type Node interface {
 }
 
 // Of returns a node in the form that a server needs.
-func Of(node *selkie.Node) Node { return reportingNode{node} }
+func Of(node *selkie.Node) Node { return reportingNode{Node: node, insight: insight.Of(node)} }
 
-type reportingNode struct{ *selkie.Node }
+type reportingNode struct {
+	*selkie.Node
+	insight insight.Node
+}
 
 // Report implements [Node].
-func (n reportingNode) Report() insight.Report { return insight.Of(n.Node) }
+func (n reportingNode) Report() insight.Report { return n.insight.Report() }
 
 // reportFor is how long the result of [Node.Report] is used. Asking takes the time of the protocol.
 const reportFor = 100 * time.Millisecond

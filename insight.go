@@ -1,0 +1,131 @@
+package selkie
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/catalog"
+	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/storage"
+	"github.com/selkie-go/selkie/internal/tcplink"
+)
+
+// This file answers what the API's server and the agent ask about a node, without adding to its
+// public methods.
+
+func init() {
+	insight.Of = func(node any) insight.Node { return nodeInsight{node.(*Node)} }
+	insight.FactsOf = func(member any) catalog.Member { return member.(Member).facts() }
+	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
+	insight.KeyOf = func(m any, key string) any { return mapKey{m.(*Map), key} }
+	insight.InspectMaps = storage.InspectMaps
+}
+
+// A nodeInsight implements [insight.Node], which documents its methods.
+type nodeInsight struct{ node *Node }
+
+func (i nodeInsight) Report() insight.Report { return i.node.insight() }
+
+func (i nodeInsight) AwaitReport(ctx context.Context, holds func(insight.Report) bool) error {
+	return i.node.loop.Await(ctx, func() bool { return holds(i.node.report()) })
+}
+
+func (i nodeInsight) CatchUp(ctx context.Context, from ID) error {
+	ctx, cancel := i.node.loop.UntilClosed(ctx)
+	defer cancel()
+	return i.node.maps.replicated.CatchUp(ctx, from)
+}
+
+func (i nodeInsight) Problems() []concern.Problem { return i.node.problems.Current(time.Now()) }
+
+func (i nodeInsight) FruitlessSeeds() (text string) {
+	i.node.loop.DoIfOpen(func() { text = i.node.discovery.ExplainFruitless() })
+	return text
+}
+
+func (i nodeInsight) Forgotten() map[netip.AddrPort]bool {
+	forgotten := make(map[netip.AddrPort]bool)
+	i.node.loop.DoIfOpen(func() {
+		for at := range i.node.publisher.forgotten {
+			forgotten[at.AddrPort()] = true
+		}
+	})
+	return forgotten
+}
+
+func (i nodeInsight) EndpointsVersion() insight.EndpointsVersion {
+	r, err := i.node.resolution()
+	if err != nil {
+		return insight.EndpointsVersion{}
+	}
+	return insight.EndpointsVersion{
+		Listing:      r.listing,
+		Knowledge:    r.report.Knowledge,
+		KnowsCluster: r.report.Why == nil,
+	}
+}
+
+func (i nodeInsight) NextEndpoints() <-chan struct{} { return i.node.members.resolved.changed.Next() }
+
+func (i nodeInsight) Fence(service string) catalog.Fence {
+	members := i.node.members
+	return members.services.of(members.view()).presentFence(service)
+}
+
+func (i nodeInsight) Peers() []tcplink.Peer { return i.node.connections.peers() }
+
+func (i nodeInsight) AnswersAccess(ctx context.Context, member ID) (bool, error) {
+	if member == i.node.Self().ID {
+		return true, nil
+	}
+	theirs, err := i.node.features.Of(ctx, member)
+	return theirs.Has(feature.Access), err
+}
+
+func (i nodeInsight) IsTooOldForFirstKey(ctx context.Context, member ID) bool {
+	theirs, err := i.node.features.Of(ctx, member)
+	return err == nil && !theirs.Has(feature.KeyAdoption)
+}
+
+func (i nodeInsight) SetRetiredKeys(ends map[string]time.Time) {
+	i.node.loop.DoIfOpen(func() {
+		i.node.credentials.SetRetired(ends)
+		i.node.storage.Touch()
+	})
+}
+
+func (n *Node) insight() (r insight.Report) {
+	err := n.loop.Do(func() { r = n.report() })
+	if err != nil { // A closed node cannot tell how far it had come, so it vouches for nothing.
+		return insight.Report{Knowledge: insight.None, Why: err, LacksMaps: true, MayLackEntries: true, HasAnswer: true}
+	}
+	return r
+}
+
+// report says how far the member list can be trusted. Only the loop may call it.
+func (n *Node) report() insight.Report {
+	r := insight.Report{Heard: n.diagnosis.LastHeard(), Period: n.core.Config().Period, Refused: n.diagnosis.RefusedSenders()}
+	uninformed := n.readiness.WhyUninformed()
+	unjoined := n.readiness.WhyUnjoined()
+	r.Why = cmp.Or(uninformed, unjoined)
+	switch {
+	case uninformed != nil && n.readiness.HasMembersEarly():
+		r.Knowledge = insight.Copying
+	case uninformed != nil:
+		r.Knowledge = insight.None
+	case r.Why != nil:
+		r.Knowledge = insight.Partial
+		r.IsAboutToKnow = n.readiness.IsAboutToKnow()
+	case !n.readiness.IsReady():
+		r.Knowledge = insight.CutOff
+	}
+	r.LacksMaps = n.readiness.LacksMaps()
+	r.MayLackEntries = r.LacksMaps || unjoined != nil
+	r.HasSavedMaps = n.maps.wereSaved
+	r.HasAnswer = n.discovery.HasHeard()
+	return r
+}
