@@ -169,6 +169,17 @@ func (c *contacts[ID, Addr]) nextInRound() (next ID, any bool) {
 	return next, false
 }
 
+// lostOutOfTurn returns a lost member without advancing the round, so that no contact waits longer.
+func (c *contacts[ID, Addr]) lostOutOfTurn() (id ID, found bool) {
+	for range c.members.numLost() {
+		slot, _ := c.members.nextLost()
+		if r := c.members.at(slot); r.takesNotices() {
+			return r.id, true
+		}
+	}
+	return id, false
+}
+
 // isAbsent reports whether a contact has to be asked: its address is not ours, not that
 // of an active member, and not that of a lost member that is asked anyway.
 func (c *contacts[ID, Addr]) isAbsent(id ID) bool {
