@@ -11,6 +11,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"syscall"
 
 	"github.com/selkie-go/selkie"
 )
@@ -19,7 +20,7 @@ func main() {
 	if len(os.Args) < 2 {
 		log.Fatal("usage: hello ADDRESS [SEED...]")
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
 	node, err := selkie.Start(ctx, selkie.Config{
@@ -32,7 +33,7 @@ func main() {
 	}
 	defer node.Close()
 
-	for event := range node.Watch(ctx) { // until Ctrl-C
+	for event := range node.Watch(ctx) { // until Ctrl-C or SIGTERM
 		fmt.Println(event.Kind, event.Member)
 	}
 	if err := node.Leave(context.Background()); err != nil {

@@ -53,6 +53,18 @@ func serve(ctx context.Context, node *selkie.Node) http.Handler {
 			fmt.Fprintln(w, m)
 		}
 	})
+	mux.HandleFunc("PUT /role/{role}", func(w http.ResponseWriter, r *http.Request) {
+		if err := node.SetTag("role", r.PathValue("role")); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		}
+	})
+	mux.HandleFunc("GET /roles", func(w http.ResponseWriter, _ *http.Request) {
+		for m := range node.Members() {
+			if role, ok := m.Tag("role"); ok {
+				fmt.Fprintln(w, m.Addr(), role)
+			}
+		}
+	})
 	mux.HandleFunc("PUT /greeting/{text}", func(w http.ResponseWriter, r *http.Request) {
 		if err := settings.Set("greeting", []byte(r.PathValue("text"))); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)

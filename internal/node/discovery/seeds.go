@@ -19,13 +19,17 @@ func ValidateSeeds(seeds []string, sources []Source, isStrict bool) error {
 	return err
 }
 
+var errOnlyEmptySeeds = errors.New("Seeds: all entries are empty: give the host:port of a member, " +
+	"or no entries at all, because a first member needs none")
+
 // sourcesOf checks seeds and sources. A seed becomes a source that always returns it.
 func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, error) {
-	// A list of only empty seeds is refused below, because it may come from a variable that is not
-	// set.
-	if given := slices.DeleteFunc(slices.Clone(seeds), isBlank); len(given)+len(sources) > 0 {
-		seeds = given
+	// A list of only empty seeds is refused, because it may come from a variable that is not set.
+	given := slices.DeleteFunc(slices.Clone(seeds), isBlank)
+	if len(seeds) > 0 && len(given)+len(sources) == 0 {
+		return nil, errOnlyEmptySeeds
 	}
+	seeds = given
 	if isStrict && len(seeds) > seedset.MaxSeeds {
 		return nil, fmt.Errorf("Seeds: a strict bootstrap has to ask all seeds, and allows at most %d", seedset.MaxSeeds)
 	}

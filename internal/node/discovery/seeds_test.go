@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -15,7 +16,8 @@ func TestEmptySeedsAreSkippedBesideRealOnes(t *testing.T) {
 	assert.Must(t, err)
 	assert.Equal(t, "the sources beside a source", len(all), 1)
 
-	if err := ValidateSeeds([]string{"", ""}, nil, false); err == nil {
-		t.Error("a list of only empty seeds was accepted")
+	err = ValidateSeeds([]string{"", ""}, nil, false)
+	if err == nil || !strings.Contains(err.Error(), "a first member needs none") {
+		t.Errorf("a list of only empty seeds gives the error %v", err)
 	}
 }
