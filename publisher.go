@@ -41,7 +41,13 @@ func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, u
 // add queues a notification for publish.
 func (p *publisher) add(note swim.Notification[ID]) {
 	p.arrivals.Add(note, note.Member.Metadata > 0 && p.metadata.Of(note.Member.ID) == "", p.loop.Clock())
+	if p.isRestoring { // A saved member may be long gone, and then nobody has its tags.
+		p.hurry(note.Member.ID.Addr())
+	}
 }
+
+// hurry shortens the wait for the name and tags of a member that is held back.
+func (p *publisher) hurry(at swim.Addr) { p.arrivals.Hurry(at, p.loop.Clock()) }
 
 // due returns when publish has work without a new notification.
 func (p *publisher) due() swim.Instant { return min(p.arrivals.Due(), p.compareDue()) }

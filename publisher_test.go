@@ -234,7 +234,7 @@ func giveName(t *testing.T, s *metadata.Store, id ID) {
 	assert.Must(t, err)
 }
 
-func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
+func TestArrivalsWaitForThreeSecondsAndStayInOrder(t *testing.T) {
 	var a arrival.Queue
 	now := swim.Instant(1)
 	add := func(kind swim.NotificationKind, member int) {
@@ -256,16 +256,33 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 	want("with a name", swim.NotifyUp, swim.NotifyActive)
 	add(swim.NotifyDown, 2)
 	want("after a short visit", swim.NotifyUp, swim.NotifyDown)
-	now = now.Add(time.Second - 1)
+	now = now.Add(3*time.Second - 1)
 	add(swim.NotifyUp, 4)
 	want("in time")
 	now++
-	want("after a second", swim.NotifyRename)
+	want("after three seconds", swim.NotifyRename)
 	now = a.Due()
-	want("after another one", swim.NotifyUp)
+	want("after three more", swim.NotifyUp)
 	if a.Due() != loop.Never {
 		t.Errorf("nothing is held, and %v is due", a.Due())
 	}
+}
+
+func TestHurriedArrivalWaitsForOneSecond(t *testing.T) {
+	var a arrival.Queue
+	began := swim.Instant(1)
+	for _, id := range []ID{parttest.ScatteredID(1), parttest.ScatteredID(2), parttest.ScatteredID(3)} {
+		a.Add(swim.Notification[ID]{Kind: swim.NotifyUp, Member: parttest.Alive(id)}, true, began)
+	}
+	a.Hurry(parttest.ScatteredID(1).Addr(), began.Add(time.Second/2))
+	assert.Must(t, a.Check())
+	assert.Equal(t, "the timer", a.Due(), began.Add(time.Second))
+	assert.Equal(t, "the members after a second", len(a.Take(a.Due())), 1)
+
+	a.Hurry(parttest.ScatteredID(2).Addr(), began.Add(2*time.Second))
+	assert.Equal(t, "a member that is hurried late is held", a.Holds(parttest.ScatteredID(2).Addr()), false)
+	assert.Equal(t, "the members after two seconds", len(a.Take(began.Add(2*time.Second))), 1)
+	assert.Equal(t, "the timer of the last member", a.Due(), began.Add(3*time.Second))
 }
 
 func TestNotificationsPassIfNoMemberIsHeldBack(t *testing.T) {

@@ -13,32 +13,50 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 var starts = flag.Int("starts", long.Pick(2, 6), "how many clusters TestMembersArriveWithTheirTags starts")
 
-// Clusters of 10 to 50 nodes start one after the other, on a network without loss.
+// These are the round trips of the tests' networks.
+const (
+	nearby  = 2 * time.Millisecond
+	distant = 150 * time.Millisecond
+)
+
+// Clusters of 10 to 50 nodes start one after the other, on a network without loss. Every other
+// one has a round trip of 150 ms.
 func TestMembersArriveWithTheirTags(t *testing.T) {
 	t.Parallel()
 	for i := range *starts {
 		size := 10 + (12+7*i)%41
 		pause := []time.Duration{50, 10, 100, 0, 25}[i%5] * time.Millisecond
 		seeds := 1 + (i+1)%3
-		t.Run(fmt.Sprint(size, " nodes, ", pause, " apart, ", seeds, " seeds"), func(t *testing.T) {
+		roundTrip := []time.Duration{nearby, distant}[i%2]
+		t.Run(fmt.Sprint(size, " nodes, ", pause, " apart, ", seeds, " seeds, ", roundTrip), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { startAndWantTags(t, size, seeds, pause, "web") })
+			synctest.Test(t, func(t *testing.T) { startAndWantTags(t, size, seeds, pause, roundTrip, "web") })
 		})
 	}
 }
 
 func TestLargeTagsReachEverySeedInTime(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { startAndWantTags(t, 22, 3, 50*time.Millisecond, strings.Repeat("w", 2500)) })
+	synctest.Test(t, func(t *testing.T) { startAndWantTags(t, 22, 3, 50*time.Millisecond, nearby, largeTag) })
 }
 
-func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration, role string) {
-	network := nodetest.NewSimulatedLAN()
+func TestDistantMembersArriveWithLargeTags(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { startAndWantTags(t, 6, 1, 2*time.Second, distant, largeTag) })
+}
+
+// largeTag fits into no packet.
+var largeTag = strings.Repeat("w", 2500)
+
+func startAndWantTags(t *testing.T, size, seeds int, pause, roundTrip time.Duration, role string) {
+	network := simnet.New(1, simnet.Conditions{Latency: roundTrip / 2})
 	addrs := []string{parttest.Addr(0), parttest.Addr(1), parttest.Addr(2)}
 	var recorders []*nodetest.Recorder
 	for i := range size {
@@ -48,7 +66,7 @@ func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration, role s
 		recorders = append(recorders, nodetest.Record(t, n))
 		time.Sleep(pause)
 	}
-	time.Sleep(5 * time.Second)
+	time.Sleep(5*time.Second + 20*roundTrip)
 	for i, r := range recorders {
 		arrivals := 0
 		for len(r.Events) > 0 {
@@ -62,6 +80,35 @@ func startAndWantTags(t *testing.T, size, seeds int, pause time.Duration, role s
 			}
 		}
 		assert.Equal(t, fmt.Sprint("the arrivals at node ", i), arrivals, size-1)
+	}
+}
+
+// Large tags need a stream, and this network carries none.
+func TestWaitForTagsThatCannotArrive(t *testing.T) {
+	t.Parallel()
+	const never = time.Hour
+	for name, test := range map[string]struct{ sendAfter, listedAfter time.Duration }{
+		"no message":       {sendAfter: never, listedAfter: 3 * time.Second},
+		"an early message": {sendAfter: 100 * time.Millisecond, listedAfter: time.Second},
+		"a late message":   {sendAfter: 2 * time.Second, listedAfter: 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+				network.Change(func(n *mem.Network) { n.CutStream = everyPath })
+				nodetest.Receive(nodes[0], func(selkie.Message) {})
+				events := nodetest.Record(t, nodes[0]).Events
+				began := time.Now()
+				newcomer := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)), nodetest.WithPadding(5000))
+				if test.sendAfter != never {
+					time.Sleep(test.sendAfter)
+					assert.Must(t, newcomer.Send(t.Context(), nodes[0].Self().ID, nil))
+					assert.AtMost(t, "the time until the message is delivered", time.Since(began), test.listedAfter+time.Second/2)
+				}
+				up := <-events
+				assert.Equal(t, "the first event", up.Kind, selkie.EventUp)
+				assert.Equal(t, "its time", up.Time.Sub(began).Round(100*time.Millisecond), test.listedAfter)
+			})
+		})
 	}
 }
 

@@ -9,8 +9,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// longestArrival is the longest time that a new member is held back.
-const longestArrival = time.Second
+const (
+	// longestArrival is the longest time that a new member is held back. On a long path, tags that
+	// need a stream or a second request take more than a second.
+	longestArrival = 3 * time.Second
+	// hurriedArrival replaces longestArrival after a call of [Queue.Hurry].
+	hurriedArrival = time.Second
+)
 
 // A Queue holds back the notifications of new identities until their name and tags are known. A
 // hash ring or a load balancer cannot use a member without them.
@@ -26,6 +31,7 @@ type arrival struct {
 	kind   swim.NotificationKind
 	member swim.Member[swim.ID]
 	old    swim.ID
+	since  swim.Instant
 	until  swim.Instant
 }
 
@@ -43,7 +49,7 @@ func (a *Queue) Add(note swim.Notification[swim.ID], incomplete bool, now swim.I
 		if a.held == nil {
 			a.held, a.due = make(map[swim.Addr]*arrival), until
 		}
-		a.held[at] = &arrival{note.Kind, note.Member, note.Old, until}
+		a.held[at] = &arrival{kind: note.Kind, member: note.Member, old: note.Old, since: now, until: until}
 	case note.Kind == swim.NotifyActive && len(a.held) > 0:
 		a.active = true
 	default:
@@ -62,6 +68,20 @@ func (a *Queue) pass(note swim.Notification[swim.ID]) {
 func (a *Queue) Holds(at swim.Addr) bool {
 	_, ok := a.held[at]
 	return ok
+}
+
+// Hurry shortens the wait for the member at an address, if one is held back. It releases the member
+// if the shorter time has already passed.
+func (a *Queue) Hurry(at swim.Addr, now swim.Instant) {
+	h := a.held[at]
+	if h == nil {
+		return
+	}
+	h.until = h.since.Add(hurriedArrival)
+	a.due = min(a.due, h.until)
+	if h.until <= now {
+		a.Release(at)
+	}
 }
 
 // HasReady reports whether some notifications wait only for a call of Take.

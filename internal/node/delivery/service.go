@@ -49,6 +49,9 @@ type Config struct {
 	// the member list that the application sees. Both are called on the loop.
 	IsHeldBack func(swim.Addr) bool
 	Publish    func()
+	// Hurry shortens the time for which a member is hidden, because its message is waiting. It is
+	// called on the loop.
+	Hurry func(swim.Addr)
 	// Inspect takes a request that the node answers itself, and returns false if it is busy. It is
 	// called on the loop.
 	Inspect func(Message) bool
@@ -380,6 +383,7 @@ func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error)
 	if err != nil {
 		return nil, err
 	}
+	d.cfg.Hurry(m.From.Addr()) // The message may be urgent, such as the renewal of a lease.
 	if d.cfg.IsHeldBack(m.From.Addr()) {
 		return appendOutcome(number, outcomeLater, nil, by.room), nil
 	}

@@ -190,9 +190,6 @@ const maxPushes = 4
 
 // push sends our metadata over a stream. The first seed does not need that, because it gets it with
 // the copy.
-//
-// TODO: If dozens of members with such metadata start at the same instant, their copies are
-// incomplete, and a few are still reported without it, in about one start of 30.
 func (s *Store) push(to swim.ID, own []byte) {
 	s.informed = to
 	if s.cfg.Streams == nil || s.pushesLeft == 0 {
@@ -427,12 +424,6 @@ func (s *Store) untilCopyIsLate() time.Duration {
 }
 
 // askForMetadata asks for the missing metadata if that is due.
-//
-// TODO: In a burst of joins, all four requests of a second can go to members that still lack the
-// entry too. Its member is then reported without tags, which follow a moment later. That happens in
-// about 3 % of the starts of 50 nodes that are 10 ms apart and have one seed. Asking the member
-// itself would send more to addresses that have never answered, and it does not help to ask only
-// those that have.
 func (s *Store) askForMetadata() {
 	if s.names.NumMissing() == 0 {
 		return
