@@ -35,6 +35,7 @@ type layout struct {
 	size, callers int
 	overTCP       bool
 	hasNoServices bool
+	minSeeds      int  // At least this many seeds run, whatever the flag says.
 	isYoung       bool // the test begins 15 seconds after the last start
 }
 
@@ -59,7 +60,7 @@ func indexOf(at netip.AddrPort) int {
 // eachSeed runs a test once for each seed, in a cluster that has settled.
 func (l layout) eachSeed(t *testing.T, test func(*site)) {
 	t.Helper()
-	seeds := *seedCount
+	seeds := max(*seedCount, l.minSeeds)
 	if l.size > 10 {
 		long.Only(t)
 	}

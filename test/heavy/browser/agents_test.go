@@ -16,7 +16,7 @@ import (
 )
 
 // build builds a command of the workspace, and returns its path.
-func build(t *testing.T, dir string, flags ...string) string {
+func build(t testing.TB, dir string, flags ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), filepath.Base(dir))
 	c := exec.Command("go", slices.Concat([]string{"build", "-o", path}, flags, []string{dir})...)
@@ -33,14 +33,14 @@ type process struct {
 	addr string // its first line
 }
 
-func start(t *testing.T, program string, args ...string) process {
+func start(t testing.TB, program string, args ...string) process {
 	t.Helper()
 	p := agenttest.Start(t, filepath.Base(program), exec.Command(program, args...))
 	return process{p, p.AwaitAddr()}
 }
 
 // until waits for a text that contains want.
-func until(t *testing.T, want string, read func() string) {
+func until(t testing.TB, want string, read func() string) {
 	t.Helper()
 	agenttest.Eventually(t, 90*time.Second, func() error {
 		got := read()

@@ -20,14 +20,14 @@ import (
 
 // A tab fails its test on any message of the console: exceptions and violations of the policy are there.
 type tab struct {
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 
 	mu       sync.Mutex
 	messages string
 }
 
-func newTab(t *testing.T) *tab {
+func newTab(t testing.TB) *tab {
 	path, err := exec.LookPath("chromium")
 	assert.Must(t, err)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU)
