@@ -31,7 +31,8 @@ func (e Episode) stillSent() bool { return e.LastHeard.After(e.From.Add(time.Sec
 
 // wasFalse reports whether the suspected process was running all the time.
 func (e Episode) wasFalse() bool {
-	return !e.open() && !e.Left && e.sameProcess() && (e.Proof != "refused" || e.Next == e.Generation)
+	hasOnlyLeft := e.Left && !e.declared()
+	return !e.open() && !hasOnlyLeft && e.sameProcess() && (e.Proof != "refused" || e.Next == e.Generation)
 }
 
 // cause returns in a few words why the member was suspected or declared down.
@@ -53,9 +54,11 @@ func (e Episode) judge() Judgement {
 		return Judgement{left, "Declared down. Then it was removed, or its departure became known."}
 	case e.Left && e.open():
 		return Judgement{left, "It left the cluster."}
+	case e.Left && e.declared():
+		j := e.judgeVerdict()
+		j.Text += " Before its return it was removed, or its departure became known."
+		return j
 	case e.Left:
-		// TODO: A member that was declared down and then removed gets this text too when it returns,
-		// even if it was only paused. Its removal also hides its crash from incidentLane.
 		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", span(e.End.Sub(e.From)))}
 	case e.declared():
 		return e.judgeVerdict()

@@ -117,7 +117,9 @@ func (s *Scene) incidentLane(group []verdict) Lane {
 	words, ended := make(map[string]int), 0
 	for _, v := range group {
 		word := s.judgeAt(v.addr, *v.Episode).Word
-		if words[word]++; word == right || word == down && v.Proof == "refused" {
+		words[word]++
+		isStillAway := word == down || word == left
+		if word == right || isStillAway && v.Proof == "refused" {
 			ended++
 		}
 		if end := s.endAt(v.addr, *v.Episode); end.After(mark.End) {

@@ -93,6 +93,29 @@ func TestRemovalEndsTheMarkOfAFailure(t *testing.T) {
 	assert.Equal(t, "after its return", lasted(back), time.Minute)
 }
 
+func TestVerdictOnARemovedMemberIsJudgedWhenItReturns(t *testing.T) {
+	for next, want := range map[uint64]string{born + 1: "It was paused or cut off", born + 5000: "Rightly declared down"} {
+		h := new(History)
+		h.Note(noon, record(1, down, born), 0)
+		h.Note(noon.Add(time.Minute), record(1, left, born), 0)
+		h.Note(noon.Add(2*time.Minute), record(1, alive, next), 0)
+		why, _ := h.Scene(noon.Add(time.Hour), nil).Why("m1")
+		contains(t, why.Episodes[0].Text, want, "it was removed")
+	}
+}
+
+func TestRemovalDoesNotHideTheCrashesOfAnIncident(t *testing.T) {
+	h, members := new(History), cluster(1)
+	for i := 1; i <= 10; i++ {
+		crashed := record(i, down, born)
+		crashed.Cause.Proof = "refused"
+		h.Note(noon, crashed, 0)
+		h.Note(noon.Add(time.Minute), record(i, left, born), 0)
+		members = append(members, record(i, left, born))
+	}
+	contains(t, h.Scene(noon.Add(time.Hour), members).Overview(Agent{}).Lanes, "Crashes: 10 of the processes had ended")
+}
+
 func TestLaterRemovalDoesNotLengthenTheMarkOfAMove(t *testing.T) {
 	back := noon.Add(time.Minute)
 	removed := record(1, left, born)

@@ -68,10 +68,10 @@ export function firstOf(list, all, most, omitted) {
   return [isOpen ? all : all.slice(0, most), (button || note) && h("p", { class: "more" }, note, button)];
 }
 
-// share draws how many of all have something. title may be a link. Those that are drained are not
-// missed.
-export function share({ name, have, of, text, kept }, title = name, drained = 0) {
-  const isShort = have + drained < of, isOut = isShort && !have && !kept;
+// share draws how many of all have something. title may be a link. Those that rest on purpose are
+// not missed.
+export function share({ name, have, of, text, kept }, title = name, resting = 0) {
+  const isShort = have + resting < of, isOut = isShort && !have && !kept;
   const bar = (percent, kind) => s("rect", { width: `${percent}%`, height: 12, class: kind });
   return h("div", { class: isOut ? "share none" : "share" }, h("b", {}, title),
     s("svg", { height: 12, "aria-hidden": true }, bar(100, "rest"), bar(100 * have / Math.max(1, of), isShort ? "part" : "whole")),

@@ -12,8 +12,8 @@ const choices = {}; // the tags that the user chose for "group" and "colour"
 const stateOf = (m) => (m.moved_to ? "moved" : m.state);
 const tagsOf = (m) => Object.entries(m.tags ?? {});
 const offersOf = (m) => m.services ?? [];
-// TODO: A drained member whose server was stopped on purpose is still marked as failing.
-const marksOf = (m) => [m.drained && "drained", offersOf(m).some((o) => o.fails) && "failing", warningOf(m)].filter(Boolean);
+const isFailing = (o) => o.fails && !o.drained; // The server of a drained offer may be stopped on purpose.
+const marksOf = (m) => [m.drained && "drained", offersOf(m).some(isFailing) && "failing", warningOf(m)].filter(Boolean);
 const tagOf = (m, key) => (Object.hasOwn(m.tags ?? {}, key) ? m.tags[key] : key && `no ${key}`);
 
 // warningOf returns a word for a member that gets no calls from this agent, or gets them although

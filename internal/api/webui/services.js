@@ -16,10 +16,8 @@ export function drawServices(overview) {
   const { services = [], drains = [], more_services: omitted } = overview; // 'selkie see' may show an older agent
   $("work").hidden = !services.length && !drains.length && !service;
   const [some, more] = firstOf("services", services, 12, omitted);
-  const offers = overview.members.filter((m) => !m.moved_to).flatMap((m) => m.services ?? []);
-  // TODO: A standby whose check fails, as it should, still turns the bar of its service amber.
-  const drained = Map.groupBy(offers.filter((o) => o.drained), (o) => o.name);
-  put("services", some.map((x) => share(x, link("services", x.name), drained.get(x.name)?.length)));
+  const offers = Map.groupBy(overview.members.filter((m) => !m.moved_to).flatMap((m) => m.services ?? []), (o) => o.name);
+  put("services", some.map((x) => share(x, link("services", x.name), countResting(x, offers.get(x.name) ?? []))));
   put("moreservices", more);
   put("drains", drains.map((text) => h("li", {}, text)));
   $("service").hidden = !service;
@@ -30,6 +28,12 @@ const tones = { "not usable": "bad", avoided: "warn", kept: "warn" };
 
 // intended matches the reasons of a drain and of a standby, which package servicetag defines.
 const intended = /^(drained|standby)(?:$|: (.*))/s;
+
+// countResting counts the offers of a service that are unusable on purpose. Standbys count only
+// beside a usable endpoint, because a service with nothing else has an outage.
+function countResting({ have }, offers) {
+  return offers.filter((o) => o.drained || (have > 0 && intended.test(o.unusable ?? ""))).length;
+}
 
 // withIntent makes a drain or a standby the state of an endpoint, because neither is a failure.
 function withIntent(e) {

@@ -45,7 +45,7 @@ func (c *channel) add(item []byte) error {
 		err = c.out.offer(item, len(item))
 	}
 	if errors.Is(err, swim.ErrFull) {
-		return fmt.Errorf("%w: %d broadcasts have not reached every member yet", err, max(c.out.status().pending, c.out.limit))
+		return fmt.Errorf("%w: %s not reached every member yet", err, haveCount(max(c.out.status().pending, c.out.limit), "broadcast"))
 	}
 	return err
 }
@@ -156,13 +156,21 @@ func (c *channel) handOver(ctx context.Context) error {
 		case s.lacked > 0:
 			c.out.remind()
 			if err := sleep(ctx, c.out.period/10, progress); err != nil {
-				return fmt.Errorf("%d broadcasts have not reached every member: %w", s.lacked, err)
+				return fmt.Errorf("%s not reached every member: %w", haveCount(s.lacked, "broadcast"), err)
 			}
 		case s.safe < s.last && len(members.Active()) == 0 && members.anyDown():
-			return fmt.Errorf("%d broadcasts have reached nobody: the other members are down", s.last-s.safe)
+			return fmt.Errorf("%s reached nobody: the other members are down", haveCount(s.last-s.safe, "broadcast"))
 		default:
 			return nil
 		}
 	}
 	return nil
+}
+
+// haveCount begins a sentence with "1 write has" or "2 writes have".
+func haveCount[N int | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun + " has"
+	}
+	return fmt.Sprintf("%d %ss have", n, noun)
 }

@@ -162,7 +162,7 @@ func (m *Maps) whyUnconfirmed(ctx context.Context, active []swim.ID, last uint64
 		failed = nil
 	}
 	if safe := m.out.status().safe; safe < last {
-		return fmt.Errorf("%d writes have reached no other member: %w", last-safe, cause(ctx, failed))
+		return fmt.Errorf("%s reached no other member: %w", haveCount(last-safe, "write"), cause(ctx, failed))
 	}
 	merged := m.unconfirmed.byMap(last)
 	if !slices.ContainsFunc(active, func(id swim.ID) bool { return m.mayKeepAny(id, merged, last) }) {
@@ -214,8 +214,7 @@ func (m *Maps) HandOver(ctx context.Context) error {
 			m.drain(ctx)
 			return unconfirmedValues(m.unconfirmed.byMap(everything), err)
 		case isAlone && s.safe < s.last && members.anyDown():
-			// TODO: This message and three like it in this package say "1 writes" or "1 broadcasts".
-			return fmt.Errorf("%d writes have reached nobody who stays: the other members are down", s.last-s.safe)
+			return fmt.Errorf("%s reached nobody who stays: the other members are down", haveCount(s.last-s.safe, "write"))
 		case isAlone && len(m.unconfirmed.keys(s.last)) > 0 && members.anyDown():
 			return errors.New("merged values have reached nobody who stays: the other members are down")
 		case isAlone:

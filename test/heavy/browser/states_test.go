@@ -82,4 +82,20 @@ func TestPageDoesNotShowAStandbyAsAFailure(t *testing.T) {
 	eval[bool](b, `location.hash = "#/services/db", true`)
 	b.says("endpoints", "standby: exit status 3")
 	assert.Equal(t, "red words", eval[int](b, `document.querySelectorAll("#endpoints .bad").length`), 0)
+	b.says("services", "1 of 2")
+	assert.Equal(t, "amber bars", eval[int](b, `document.querySelectorAll("#services .part").length`), 0)
+
+	c.agents["primary"].Kill()
+	b.has(`[...document.querySelectorAll("#services .none")].map((e) => e.innerText)`, "db")
+}
+
+func TestPageDoesNotMarkTheStoppedServerOfADrainedMember(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.start("resting", "--service", "web=8002", "--check", "web=exec=exit 3")
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	b.has(`document.querySelector("#grid .failing")?.title`, "resting: alive, failing")
+	c.prints("is drained", "drain", "--admin", "unix://"+c.path("resting.sock"))
+	const title = `document.querySelector("#grid .drained")?.title`
+	b.has(title, "resting: alive, drained")
+	assert.Equal(t, "the tile", eval[string](b, title), "resting: alive, drained")
 }
