@@ -136,13 +136,13 @@ func (r *exportReader) entry() (ExportedEntry, error) {
 	case errors.Is(err, io.EOF):
 		return ExportedEntry{}, atLine(line, r.whyMalformed(errCutOff))
 	case errors.Is(err, errHugeEntry):
-		return ExportedEntry{}, atLine(line, r.whyMalformed(errHugeEntry))
+		return ExportedEntry{}, atLine(line, r.whyMalformed(whyForeign(r.object, errHugeEntry)))
 	case err != nil:
 		return ExportedEntry{}, err
 	}
 	entry, err := decodeExported(r.object)
 	if err != nil {
-		return ExportedEntry{}, atLine(line, r.whyMalformed(err))
+		return ExportedEntry{}, atLine(line, r.whyMalformed(whyForeign(r.object, err)))
 	}
 	entry.Line = line
 	return entry, nil
