@@ -21,7 +21,7 @@ long: ## Run the short and the long tests
 slowest:
 	.ci/slowest
 
-release-check: ## Run what must pass before a release besides .ci/run, or only PARTS; takes hours
+release-check: ## Run what must pass before a release besides .ci/run, or only PARTS; takes up to two hours
 	.ci/release-check $(PARTS)
 
 real: ## Test clusters of real processes, which a busy machine can fail: run nothing else meanwhile
