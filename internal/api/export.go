@@ -19,8 +19,8 @@ type ExportedEntry struct {
 	Line  int
 	Key   string
 	Value []byte // Value is nil for a deletion.
-	// KnowsBase64 says that the entry has value_text or Consul's flags. Whoever wrote it then knows
-	// that value is in base64, which many plain words are too.
+	// KnowsBase64 says that the entry has value_text, key_bytes or Consul's flags. Whoever wrote it
+	// then knows that value is in base64, which many plain words are too.
 	KnowsBase64 bool
 }
 
@@ -195,7 +195,7 @@ func decodeExported(object []byte) (ExportedEntry, error) {
 		return ExportedEntry{}, err
 	}
 	isOfConsul := slices.ContainsFunc(f.others, func(name string) bool { return strings.EqualFold(name, "flags") })
-	entry := ExportedEntry{Key: req.Key, KnowsBase64: isOfConsul || f.has("value_text")}
+	entry := ExportedEntry{Key: req.Key, KnowsBase64: isOfConsul || f.has("value_text") || f.has("key_bytes")}
 	if req.Deleted {
 		return entry, nil
 	}

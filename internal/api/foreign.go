@@ -2,25 +2,29 @@ package api
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 )
 
 // This file recognises the dumps of other stores that an import cannot read.
 
-var errEtcdDump = errors.New(`this is a dump of etcd, whose keys are in base64: convert the output of "etcdctl get -w json" with ` +
-	`jq -c '.kvs[] | {key: (.key | @base64d), value: (.value // "")}'`)
+const etcdConversion = `etcdctl get --prefix PREFIX -w json | ` +
+	`jq -c '.kvs[]? | {key: (.key | @base64d), key_bytes: .key, value: (.value // "")}'`
+
+var errConsulFolder = errors.New(`the entry is from Consul's ?recurse, which has no value for a folder or an empty key: ` +
+	`import the output of "consul kv export" instead`)
 
 // whyForeign explains the error of an entry by the store that has written it, if its fields show
 // that. The object may be cut off.
-func whyForeign(object []byte, err error) error {
-	for name, value := range members(object) {
-		switch {
-		case name == "mod_revision", name == "header" && bytes.Contains(value, []byte(`"cluster_id"`)):
-			return errEtcdDump
-		case name == "ModifyIndex":
-			return fmt.Errorf(`this is an answer of Consul's HTTP API, as to ?recurse: import the output of "consul kv export" instead (%w)`, err)
-		}
+func whyForeign(object json.RawMessage, err error) error {
+	fields := maps.Collect(members(object))
+	switch {
+	case fields["mod_revision"] != nil, bytes.Contains(fields["header"], []byte(`"cluster_id"`)):
+		return fmt.Errorf("the input is a dump of etcd, which cannot be imported as it is: convert it with %s", etcdConversion)
+	case fields["ModifyIndex"] != nil && string(fields["Value"]) == "null":
+		return errConsulFolder
 	}
 	return err
 }

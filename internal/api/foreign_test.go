@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestErrorOfAnImportNamesTheStoreOfADump(t *testing.T) {
@@ -29,4 +31,14 @@ func TestErrorOfAnImportNamesTheStoreOfADump(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
+}
+
+// This is a line that the conversion of etcd's dump prints for a key that is not UTF-8.
+func TestConvertedEntryOfEtcdKeepsItsKey(t *testing.T) {
+	var entries []ExportedEntry
+	for e, err := range ReadExport(strings.NewReader(`{"key":"b/\ufffd","key_bytes":"Yi//","value":"MQ=="}`)) {
+		assert.Must(t, err)
+		entries = append(entries, e)
+	}
+	assert.Equal(t, "the entries", entries, []ExportedEntry{{Line: 1, Key: "b/\xff", Value: []byte("1"), KnowsBase64: true}})
 }
