@@ -151,3 +151,11 @@ func TestReleaseCheckEndsAPartThatHangs(t *testing.T) {
 	output, _ := newStubbedCheck(t).run(1, "HANGS=race PART_TIMEOUT=1s .ci/release-check")
 	assert.Equal(t, "the table has the timeout", strings.Contains(output, "FAILED: it timed out"), true)
 }
+
+func TestReleaseCheckRunsTheDeploymentsThatItCan(t *testing.T) {
+	c := newStubbedCheck(t)
+	c.write(".ci/sandbox/install", []byte("#!/bin/sh\n[ $1 != systemd ] || exit 77\n"))
+	c.commit()
+	_, calls := c.run(77, ".ci/release-check deployments")
+	assert.Equal(t, "the calls", calls, []string{"deploy docker kubernetes postgres"})
+}
