@@ -56,7 +56,7 @@ func (e Episode) judge() Judgement {
 		return Judgement{left, "It left the cluster."}
 	case e.Left && e.declared():
 		j := e.judgeVerdict()
-		j.Text += " Before its return it was removed, or its departure became known."
+		j.Text += " While it was listed as down, it was removed or its departure became known."
 		return j
 	case e.Left:
 		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", span(e.End.Sub(e.From)))}
