@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"strings"
@@ -110,6 +111,17 @@ func TestWaitForTagsThatCannotArrive(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestJoinFindsASeedThatIsHeldBack(t *testing.T) {
+	t.Parallel()
+	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
+		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
+		newcomer := nodetest.Start(t, network, parttest.Addr(1))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
+		defer cancel()
+		assert.Must(t, newcomer.Join(ctx, parttest.Addr(0)))
+	}, nodetest.WithPadding(5000))
 }
 
 // Members that introduce themselves to a newcomer get a feed too, as a seed's caller does. The

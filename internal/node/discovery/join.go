@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -43,7 +44,7 @@ func (j *Join) Begin() error { return j.finder.loop.Do(func() { j.finder.useSour
 // End ends the search. The core goes on asking the addresses that have not answered.
 func (j *Join) End() { j.finder.loop.DoIfOpen(func() { j.finder.endJoin(j.sources) }) }
 
-// Changed returns a channel that gets a signal when something was learnt about a seed.
+// Changed returns a channel that gets a signal when the result of [Join.Member] may have changed.
 func (j *Join) Changed() <-chan struct{} { return j.news }
 
 // Member returns a member that has answered and let us in, or the zero identity. It returns an
@@ -52,6 +53,16 @@ func (j *Join) Member() (swim.ID, error) { return j.finder.checkJoin(j.sources, 
 
 // Err returns the error for a search that a context has ended, with a likely reason for each seed.
 func (j *Join) Err(cause error) error { return j.finder.noSeed(j.sources, j.began, cause) }
+
+// MembersChanged wakes the calls of Join, because a seed may have become a member. The loop calls
+// it.
+func (d *Finder) MembersChanged() {
+	for _, s := range d.sources {
+		if s.joining != nil {
+			chans.Signal(s.joining)
+		}
+	}
+}
 
 // checkJoin returns a member that has answered a call of Join and let us in, if there is one. It
 // returns an error if there is no address to ask and none will come.

@@ -146,6 +146,7 @@ func (d *Finder) HeardMember() {
 		d.heard = true
 		close(d.answered)
 		d.CheckSeeds()
+		d.MembersChanged()
 	}
 }
 
