@@ -34,6 +34,14 @@ func (s *Store) isDeparture(id swim.ID) bool {
 	return slices.ContainsFunc(s.departures, func(d departure) bool { return d.id == id })
 }
 
+// SeeksLastTags reports whether the node still looks for the last tags of a member that has left.
+func (s *Store) SeeksLastTags() bool {
+	return slices.ContainsFunc(s.departures, func(d departure) bool {
+		m, _ := s.core.Member(d.id.Addr())
+		return m.ID == d.id && s.Lacks(m)
+	})
+}
+
 // expireDepartures needs no timer, because it precedes every request for metadata.
 func (s *Store) expireDepartures() {
 	for len(s.departures) > 0 && s.departures[0].until <= s.loop.Clock() {

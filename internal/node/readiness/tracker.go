@@ -32,6 +32,9 @@ type Tracker struct {
 	// As of the last call of advance, isDecided says that the node has joined or started a cluster,
 	// and hasWaited that firstWaitEnds has passed.
 	isDecided, hasWaited bool
+	// isReturning says that the node is finding out what has happened to its members while it was
+	// away, as of the last call of advance.
+	isReturning bool
 	// knowledge is that of the machine, as of the last call of advance.
 	knowledge joining.Knowledge
 
@@ -145,7 +148,7 @@ func (r *Tracker) LacksMaps() bool { return r.machine.LacksMaps() }
 // HasMembersEarly reports whether a node that is still joining may already rely on its member list
 // and on the tags (rule J11).
 func (r *Tracker) HasMembersEarly() bool {
-	return r.machine.HasMembersEarly() && r.core.Self().State.Active() && !r.cfg.IsReturning()
+	return r.machine.HasMembersEarly() && r.core.Self().State.Active() && !r.isStillReturning()
 }
 
 // IsAboutToKnow reports whether the node will know its cluster without the help of an operator.
@@ -201,13 +204,19 @@ func (r *Tracker) whyNotJoined() error {
 	case joining.AwaitingMetadata:
 		return fmt.Errorf("the name and tags of the member at %v have not arrived yet", r.machine.AwaitedMetadata().Addr())
 	}
-	if r.cfg.IsReturning() {
+	if r.isStillReturning() {
 		return errors.New("this member was away, and is finding out which of the members that it remembers still exist")
 	}
 	if !r.isReachable {
 		return fmt.Errorf("no member has reached the advertised address %v yet", self.ID.Addr())
 	}
 	return nil
+}
+
+// isStillReturning reports whether the node lacks news from an absence (rule A5). A witness tells
+// who has left, but only their last tags tell whether their services stay in use.
+func (r *Tracker) isStillReturning() bool {
+	return r.cfg.IsReturning() || (r.isReturning && r.cfg.Metadata.SeeksLastTags())
 }
 
 // whyNoMaps returns why the node has neither copied the maps of a cluster nor started a new one.
@@ -230,6 +239,7 @@ func (r *Tracker) whyNoMaps() error {
 func (r *Tracker) advance() {
 	d, now := r.cfg.Discovery, r.env.Clock()
 	r.machine.Advance(now)
+	r.isReturning = r.isStillReturning()
 	r.publish()
 	if knowledge := r.machine.Knowledge(); knowledge != r.knowledge {
 		r.knowledge = knowledge
