@@ -13,8 +13,8 @@ import (
 const etcdConversion = `etcdctl get --prefix PREFIX -w json | ` +
 	`jq -c '.kvs[]? | {key: (.key | @base64d), key_bytes: .key, value: (.value // "")}'`
 
-var errConsulFolder = errors.New(`the entry is from Consul's ?recurse, which has no value for a folder or an empty key: ` +
-	`import the output of "consul kv export" instead`)
+var errConsulFolder = errors.New(`the entry is from Consul's ?recurse, which writes null ` +
+	`for a folder or an empty value: import the output of "consul kv export" instead`)
 
 // whyForeign explains the error of an entry by the store that has written it, if its fields show
 // that. The object may be cut off.
