@@ -99,7 +99,10 @@ func (c *cluster) silentServer() {
 	}
 	c.eventually(300, c.checkServices)
 	cutOff := []*process{caller}
-	if c.rand.IntN(2) == 0 {
+	// Members with few connections probe only their partners (rule 12.3), so nothing bounds the
+	// time until they notice a single link.
+	hasFewConnections := c.isLarge() && !c.transport.hasUDP()
+	if c.rand.IntN(2) == 0 || hasFewConnections {
 		cutOff = slices.DeleteFunc(c.running(), func(p *process) bool { return p == silent })
 	}
 	c.disturb(false, "%v cannot reach %v", cutOff, silent)
