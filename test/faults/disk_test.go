@@ -3,7 +3,6 @@ package faults
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"errors"
 	"os"
 	"path/filepath"
@@ -183,20 +182,10 @@ func (c *cluster) idle() {
 		return p.disk.total() - before
 	}
 	// The file of the members is written every minute, and is far smaller than the maps even in a
-	// large cluster, unless their tags are large. A measurement can include two of these writes.
-	most := 4000 + 400*max(0, len(c.hosts)-mostBusy) + 2*p.savedTagBytes()
+	// large cluster.
+	most := 4000 + 400*max(0, len(c.hosts)-mostBusy)
 	written := min(cost(), cost())
 	if written > most {
 		c.fail("", "%v writes %d bytes for one small change", p, written)
 	}
-}
-
-// savedTagBytes returns how much of the saved state is taken by the tags that changeTags has set.
-func (p *process) savedTagBytes() int {
-	size := 0
-	for m := range p.Members() {
-		tag, _ := m.Tag("tag")
-		size += len(tag)
-	}
-	return base64.StdEncoding.EncodedLen(size)
 }

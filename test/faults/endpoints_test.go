@@ -99,10 +99,7 @@ func (c *cluster) silentServer() {
 	}
 	c.eventually(300, c.checkServices)
 	cutOff := []*process{caller}
-	// Members with few connections probe only their partners (rule 12.3), so nothing bounds the
-	// time until they notice a single link.
-	hasFewConnections := c.isLarge() && !c.transport.hasUDP()
-	if c.rand.IntN(2) == 0 || hasFewConnections {
+	if c.rand.IntN(2) == 0 {
 		cutOff = slices.DeleteFunc(c.running(), func(p *process) bool { return p == silent })
 	}
 	c.disturb(false, "%v cannot reach %v", cutOff, silent)
@@ -111,6 +108,9 @@ func (c *cluster) silentServer() {
 	}
 	// A single link is noticed when one end probes the other, which takes at most two rounds of
 	// every second probe.
+	// TODO: Above 40 members over TCP or TLS, a member probes only its partners (rule 12.3), so it
+	// often misses this bound. Either the node has to find such a link without connecting to every
+	// peer, or those clusters need a weaker promise.
 	c.eventually(4*len(c.hosts)+10, func() *violation {
 		endpoints, _ := c.resolve(caller, "web")
 		calls := func(p *process) bool {
