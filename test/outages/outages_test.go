@@ -2,6 +2,7 @@ package outages
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
@@ -217,8 +219,12 @@ func TestServerReturnsWhenItsLinkIsRepaired(t *testing.T) {
 }
 
 // Until a relay has reached one of the servers, the caller cannot tell such a firewall from a power
-// cut.
+// cut. The relays are drawn at random, and about one run in 1,000 misses the limit, so the test
+// needs a runtime that repeats its runs.
 func TestFirewallThatBlocksOnlyGossipOmitsNoMajority(t *testing.T) {
+	if os.Getenv(replay.SeedVariable) == "" {
+		t.Skip("'.ci/sim firewall' runs this test with fixed seeds")
+	}
 	t.Parallel()
 	var times []time.Duration
 	layout{size: 9, callers: 1}.eachSeed(t, func(s *site) {
