@@ -112,7 +112,8 @@ func TestOneFailureCostsFewPacketsAndEndsItsService(t *testing.T) {
 	t.Parallel()
 	var gone []time.Duration
 	var rates []float64
-	layout{size: 9, callers: 1}.eachSeed(t, func(s *site) {
+	// A few samples in 100 exceed the limits of the medians, so three seeds are not enough.
+	layout{size: 9, callers: 1, minSeeds: 11}.eachSeed(t, func(s *site) {
 		began, before := time.Now(), s.network.Sent()
 		s.powerOff([]int{8})
 		for len(s.resolve(0, "db")) > 0 && time.Since(began) < time.Minute {
