@@ -1,11 +1,14 @@
 package outages
 
 import (
+	"context"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -38,5 +41,37 @@ func TestRestartedCallerKeepsAServerThatRestartsToo(t *testing.T) {
 			assert.Equal(r.t, "its servers", r.resolve(caller, ownService(server)), []int{server})
 			r.awaitReady(r.boot(server))
 		}
+	})
+}
+
+// visit starts a member that soon changes its tags, and leaves before anybody can fetch them.
+func (r *room) visit(i int) {
+	n := nodetest.Start(r.t, r.network, addrOf(i).String(), nodetest.Seeds(r.seeds...))
+	time.Sleep(time.Second)
+	assert.Must(r.t, n.SetTag("large", strings.Repeat("x", 5000)))
+	ctx, cancel := context.WithTimeout(r.t.Context(), time.Millisecond)
+	defer cancel()
+	_ = n.Leave(ctx) // The news is sent, but there is no time for its confirmation.
+	assert.Must(r.t, n.Close())
+}
+
+func TestLaterDeparturesDoNotDelayARestartedCaller(t *testing.T) {
+	t.Parallel()
+	const caller, visitors = 3, 60
+	inRoom(t, 4, func(r *room) {
+		r.network.Change(func(c *simnet.Conditions) { c.Latency = 5 * time.Millisecond })
+		r.bootAll()
+		var churn sync.WaitGroup
+		for i := range visitors {
+			churn.Go(func() {
+				time.Sleep(time.Duration(i) * 500 * time.Millisecond)
+				r.visit(r.size + i)
+			})
+		}
+		r.leaveForRestart(caller)
+
+		untilReady := r.awaitReady(r.boot(caller))
+		assert.AtMost(r.t, "the time until it is ready", untilReady, 10*time.Second)
+		churn.Wait()
 	})
 }

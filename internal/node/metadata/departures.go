@@ -17,8 +17,8 @@ const (
 
 // A departure is a member that has left, and whose last metadata is missing.
 type departure struct {
-	id    swim.ID
-	until swim.Instant
+	id      swim.ID
+	learned swim.Instant
 }
 
 // addDeparture reports whether to look for the metadata of a member that is no longer active.
@@ -26,7 +26,7 @@ func (s *Store) addDeparture(m swim.Member[swim.ID]) bool {
 	if m.State != swim.Left || s.names.Version(ownerOf(m.ID)) >= m.Metadata || len(s.departures) == maxDepartures {
 		return false
 	}
-	s.departures = append(s.departures, departure{m.ID, s.loop.Clock().Add(departureSearchTime)})
+	s.departures = append(s.departures, departure{m.ID, s.loop.Clock()})
 	return true
 }
 
@@ -34,17 +34,21 @@ func (s *Store) isDeparture(id swim.ID) bool {
 	return slices.ContainsFunc(s.departures, func(d departure) bool { return d.id == id })
 }
 
-// SeeksLastTags reports whether the node still looks for the last tags of a member that has left.
-func (s *Store) SeeksLastTags() bool {
-	return slices.ContainsFunc(s.departures, func(d departure) bool {
+// SoughtDeparture returns a member that has left, and whose last tags the node still looks for. It
+// ignores the departures of which the node has learned after the given instant.
+func (s *Store) SoughtDeparture(learnedBy swim.Instant) (swim.ID, bool) {
+	for _, d := range s.departures {
 		m, _ := s.core.Member(d.id.Addr())
-		return m.ID == d.id && s.Lacks(m)
-	})
+		if d.learned <= learnedBy && m.ID == d.id && s.Lacks(m) {
+			return d.id, true
+		}
+	}
+	return swim.ID{}, false
 }
 
 // expireDepartures needs no timer, because it precedes every request for metadata.
 func (s *Store) expireDepartures() {
-	for len(s.departures) > 0 && s.departures[0].until <= s.loop.Clock() {
+	for len(s.departures) > 0 && s.departures[0].learned.Add(departureSearchTime) <= s.loop.Clock() {
 		if id := s.departures[0].id; !s.loop.IsActive(id) {
 			s.names.Expect(ownerOf(id), 0)
 		}

@@ -32,9 +32,9 @@ type Tracker struct {
 	// As of the last call of advance, isDecided says that the node has joined or started a cluster,
 	// and hasWaited that firstWaitEnds has passed.
 	isDecided, hasWaited bool
-	// isReturning says that the node is finding out what has happened to its members while it was
-	// away, as of the last call of advance.
-	isReturning bool
+	// returned is when the node found out who had left during its latest absence. It is
+	// [loop.Never] until then, and zero if the node has not been away.
+	returned swim.Instant
 	// knowledge is that of the machine, as of the last call of advance.
 	knowledge joining.Knowledge
 
@@ -204,8 +204,11 @@ func (r *Tracker) whyNotJoined() error {
 	case joining.AwaitingMetadata:
 		return fmt.Errorf("the name and tags of the member at %v have not arrived yet", r.machine.AwaitedMetadata().Addr())
 	}
-	if r.isStillReturning() {
+	if r.cfg.IsReturning() {
 		return errors.New("this member was away, and is finding out which of the members that it remembers still exist")
+	}
+	if departed, ok := r.cfg.Metadata.SoughtDeparture(r.returned); ok {
+		return fmt.Errorf("the last tags of the member at %v, which has left, have not arrived yet", departed.Addr())
 	}
 	if !r.isReachable {
 		return fmt.Errorf("no member has reached the advertised address %v yet", self.ID.Addr())
@@ -214,9 +217,11 @@ func (r *Tracker) whyNotJoined() error {
 }
 
 // isStillReturning reports whether the node lacks news from an absence (rule A5). A witness tells
-// who has left, but only their last tags tell whether their services stay in use.
+// who has left, but only their last tags tell whether their services stay in use. Later
+// departures do not count, because there may be no end to them.
 func (r *Tracker) isStillReturning() bool {
-	return r.cfg.IsReturning() || (r.isReturning && r.cfg.Metadata.SeeksLastTags())
+	_, lacksLastTags := r.cfg.Metadata.SoughtDeparture(r.returned)
+	return r.cfg.IsReturning() || lacksLastTags
 }
 
 // whyNoMaps returns why the node has neither copied the maps of a cluster nor started a new one.
@@ -239,7 +244,11 @@ func (r *Tracker) whyNoMaps() error {
 func (r *Tracker) advance() {
 	d, now := r.cfg.Discovery, r.env.Clock()
 	r.machine.Advance(now)
-	r.isReturning = r.isStillReturning()
+	if r.cfg.IsReturning() {
+		r.returned = loop.Never
+	} else {
+		r.returned = min(r.returned, now)
+	}
 	r.publish()
 	if knowledge := r.machine.Knowledge(); knowledge != r.knowledge {
 		r.knowledge = knowledge
