@@ -24,7 +24,7 @@ func TestNoTestSleepsOutsideFakeTime(t *testing.T) {
 }
 
 // inFakeTime matches the calls of the fixtures that run a test under package synctest.
-var inFakeTime = regexp.MustCompile(`\b(nodetest\.(OnLAN|OnSimulatedLAN|InRack|WithPair|WithNode)|inWorld|inGroup|eachSeed|withLeaseRigs)\(`)
+var inFakeTime = regexp.MustCompile(`\b(nodetest\.(OnLAN|OnSimulatedLAN|InRack|WithPair|WithNode)|inWorld|inGroup|inRoom|eachSeed|withLeaseRigs)\(`)
 
 // sleeps finds time.Sleep in a file that does not use package synctest.
 func sleeps(s source) []string {
