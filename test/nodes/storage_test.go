@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
@@ -142,11 +141,12 @@ func TestDiskThatDoesNotAnswerIsAProblem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		disk, hang, results := hangingDisk()
-		n := nodetest.StartOn(t, disk, mem.NewNetwork(), 0, keeping(t.TempDir()))
+		network := mem.NewNetwork()
+		n := nodetest.StartOn(t, disk, network, 0, keeping(t.TempDir()))
 		time.Sleep(30 * time.Second)
 		hang()
-		assert.Must(t, n.SetTag("changes", "the state"))
-		time.Sleep(2 * time.Minute) // one that is alone has little to do
+		nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0))) // This changes the state.
+		time.Sleep(2 * time.Minute)
 		if problems := n.Problems(); len(problems) != 1 || problems[0].Kind != selkie.ProblemStorage {
 			t.Errorf("problems: %v", problems)
 		}
