@@ -74,7 +74,8 @@ func isPeer(m Member) bool { return m.State.Active() && !m.Self }
 //
 // A member is listed when its name and tags are known. If that takes more than three seconds, it is
 // listed without them, and an [EventUpdated] follows. The limit is one second for a member whose
-// [Node.Send] or [Node.Request] is waiting, or that was restored from [Config.DataDir].
+// [Node.Send] or [Node.Request] is waiting, or that was restored from [Config.DataDir]. A call of
+// [Node.Join] that runs out of time sets that limit too, and lists its seed at once.
 func (m Member) Name() string { return m.metadata.Name() }
 
 // Tag returns the value of one tag of the member. The time it takes grows with the number of tags.

@@ -145,3 +145,19 @@ func TestOnlyNewcomersSendTagsUnasked(t *testing.T) {
 		}
 	})
 }
+
+func TestJoinThatRunsOutOfTimeListsItsSeed(t *testing.T) {
+	t.Parallel()
+	for deadline, want := range map[time.Duration]int{500 * time.Millisecond: 2, 2 * time.Second: 4} {
+		nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, _ []*selkie.Node) {
+			// The tags are too large for a packet.
+			nodetest.Cut(network, simnet.TCP, nodetest.Around(parttest.Addr(9)))
+			n := nodetest.Start(t, network, parttest.Addr(9), nodetest.Seeds())
+			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			defer cancel()
+			assert.Must(t, n.Join(ctx, parttest.Addr(0)))
+			nodetest.WantState(t, n, parttest.Addr(0), selkie.Alive)
+			nodetest.WantStates(t, n, selkie.Alive, want)
+		}, nodetest.WithPadding(2500))
+	}
+}
