@@ -48,7 +48,9 @@ func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 // so if it has neither other seeds nor saved members, or if it is one of its seeds and all others
 // refuse it. Without [Config.StrictBootstrap], it then waits ten seconds for a call from any other
 // member. A node that has merely given up on its seeds is [Node.Ready], but does not know its
-// cluster. A node that is cut off later still knows it, and one that has left does not.
+// cluster. The same holds for a restarted node that loses the other members before it has caught
+// up with them, until it meets a member or [Node.Remove] has removed all that are down. A node
+// that is cut off later still knows its cluster, and one that has left does not.
 func (n *Node) KnowsCluster() error {
 	report := n.insight()
 	if report.Knowledge == insight.Partial {

@@ -88,11 +88,14 @@ func TestOnlyAMemberWithAFinishedCopyGoesOnWithoutItsSource(t *testing.T) {
 				assert.Must(t, source.Close())
 				time.Sleep(time.Minute)
 				assert.Equal(t, "ready", isReady(n), c.goesOn)
-				if !c.goesOn {
+				if c.goesOn {
+					wantRemovalToEndTheDoubt(t, n, source.Self())
+				} else {
 					wantRemovalToEndTheWait(t, n, source.Self())
 				}
 				assert.Must(t, n.Close())
 				assert.Equal(t, "warned", strings.Contains(log.String(), "the last writes of a member that is down"), c.goesOn)
+				assert.Equal(t, "warned of the file", strings.Contains(log.String(), "the file of the saved maps is missing"), c.name == "deleted")
 			}, nodetest.WithUpload(100<<10))
 		})
 	}
@@ -107,6 +110,54 @@ func wantRemovalToEndTheWait(t *testing.T, n *selkie.Node, source selkie.Member)
 	assert.Must(t, n.Remove(source.ID))
 	time.Sleep(5 * time.Second)
 	assert.Must(t, n.Ready())
+}
+
+func wantRemovalToEndTheDoubt(t *testing.T, n *selkie.Node, source selkie.Member) {
+	t.Helper()
+	if err := n.KnowsCluster(); err == nil || !strings.Contains(err.Error(), "'selkie remove'") {
+		t.Errorf("with an old copy, KnowsCluster returns %v", err)
+	}
+	assert.Must(t, n.Remove(source.ID))
+	time.Sleep(5 * time.Second)
+	assert.Must(t, n.KnowsCluster())
+}
+
+func TestMemberThatIsCutOffWhileCatchingUpDeniesNothingUntilItMeetsAMember(t *testing.T) {
+	for _, meets := range []string{"its source", "a replacement"} {
+		t.Run(meets, func(t *testing.T) {
+			t.Parallel()
+			nodetest.OnSimulatedLAN(t, 1, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+				source := nodes[0]
+				dir := t.TempDir()
+				n := nodetest.Start(t, network, parttest.Addr(1), keeping(dir), nodetest.Seeds(parttest.Addr(0)))
+				time.Sleep(15 * time.Second)
+				assert.Must(t, n.Close())
+				time.Sleep(time.Minute)
+				fill(t, source.Map("missed"), 50, 10_000)
+				time.Sleep(5 * time.Second)
+
+				n = nodetest.Start(t, network, parttest.Addr(1), keeping(dir), nodetest.Seeds(parttest.Addr(0)))
+				time.Sleep(time.Second)
+				nodetest.Cut(network, simnet.UDP|simnet.TCP, nodetest.Around(parttest.Addr(0)))
+				time.Sleep(2 * time.Minute)
+				assert.Must(t, n.Ready())
+				if n.KnowsCluster() == nil {
+					t.Fatalf("it claims to know its cluster, with %d of 50 entries", n.Maps()["missed"])
+				}
+
+				other := source
+				if meets == "its source" {
+					network.Change(func(c *simnet.Conditions) { c.Cut = nil })
+				} else {
+					other = nodetest.Start(t, network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(1)))
+				}
+				time.Sleep(2 * time.Minute)
+				assert.Must(t, n.KnowsCluster())
+				assert.Must(t, other.KnowsCluster())
+				assert.Equal(t, "entries", n.Maps()["missed"], other.Maps()["missed"])
+			}, nodetest.WithUpload(100<<10))
+		})
+	}
 }
 
 // A statefulSet has pods with volumes, which find each other through a headless service.
@@ -187,6 +238,7 @@ func replacePods(t *testing.T, random *rand.Rand) {
 	time.Sleep(2 * time.Minute)
 	for _, p := range pods {
 		assert.Must(t, p.Ready())
+		assert.Must(t, p.KnowsCluster())
 		assert.Equal(t, "the entries of "+p.Self().Name(), len(maps.Collect(p.Map("m").All())), 1+len(pods))
 	}
 }

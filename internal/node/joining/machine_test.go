@@ -144,7 +144,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J4 a node with its own copy gives up its only source if that goes down",
-		given: all(ownCopy, hear(ann)), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)), to: "joined, alone",
+		given: all(ownCopy, hear(ann)), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)), to: "joined, alone, lost source",
 		outputs: []string{"give up ann"},
 	},
 	{
@@ -277,6 +277,36 @@ var transitions = []transition{
 		name:  "J9 a node that loses its only source no longer knows its cluster",
 		given: all(silentSeeds, after(seedTime), hear(ben)), from: "joined, alone, catching up",
 		input: all(becomes(ben, swim.Down)), to: "joined, alone, silent seeds",
+	},
+	{
+		name:  "J8 refusing seeds do not disprove a member that was heard",
+		given: all(hear(ann), refusingSeeds, losesSource), from: "joined, alone, lost source",
+		input: all(after(time.Hour)), to: "joined, alone, lost source",
+	},
+	{
+		name:  "J8 the removal of a lost source counts for ever",
+		given: all(silentSeeds, losesSource), from: "joined, alone, lost source",
+		input: all(becomes(ann, swim.Left), forgetsAll), to: "joined, alone",
+	},
+	{
+		name:  "J8 the other members that are down must be removed too",
+		given: all(becomes(ben, swim.Down), losesSource), from: "joined, alone, lost source",
+		input: all(becomes(ann, swim.Left)), to: "joined, alone, lost source",
+	},
+	{
+		name:  "J8 the seeds decide once a lost source is forgotten",
+		given: all(silentSeeds, losesSource), from: "joined, alone, lost source",
+		input: all(forgetsAll), to: "joined, alone, silent seeds",
+	},
+	{
+		name:  "J8 a node that has lost its source catches up with any member",
+		given: all(hear(ann), refusingSeeds, losesSource), from: "joined, alone, lost source",
+		input: all(hear(ben)), to: "joined, alone, catching up",
+	},
+	{
+		name:  "J8 a source that is lost again still counts",
+		given: all(losesSource), from: "joined, alone, lost source",
+		input: all(hear(ann), becomes(ann, swim.Down)), to: "joined, alone, lost source",
 	},
 	{
 		name:  "J9 Join waits for its own seed",

@@ -76,7 +76,9 @@ func newRig(t *testing.T, cfg Config) *rig {
 	r := &rig{t: t, core: &records{}, now: start, lacksTags: make(map[swim.ID]bool), isAbsent: make(map[swim.ID]bool)}
 	cfg.Core, cfg.Seeds, cfg.Metadata, cfg.FirstWaitEnds = r.core, r, r, start.Add(seedTime)
 	cfg.IsAbsent = func(id swim.ID) bool { return r.isAbsent[id] }
-	cfg.ListsOthers = func() bool { return len(r.core.members) > 0 }
+	cfg.ListsOthers = func() bool {
+		return slices.ContainsFunc(r.core.members, func(m swim.Member[swim.ID]) bool { return m.State != swim.Left })
+	}
 	cfg.CopyMaps = func(id swim.ID) { r.record("copy %s again", nameOf(id)) }
 	cfg.GaveUp = func(id swim.ID) { r.record("give up %s", nameOf(id)) }
 	cfg.AskForList = func(to swim.ID, byStream bool) {
@@ -121,7 +123,13 @@ func (r *rig) state() string {
 	if r.HasMembersEarly() {
 		name += ", has members"
 	}
-	reasons := map[Knowledge]string{AwaitingCall: ", awaits a call", SeedsAreSilent: ", silent seeds", MembersAreSilent: ", silent members", CatchingUp: ", catching up"}
+	reasons := map[Knowledge]string{
+		AwaitingCall:     ", awaits a call",
+		SeedsAreSilent:   ", silent seeds",
+		MembersAreSilent: ", silent members",
+		SourceIsDown:     ", lost source",
+		CatchingUp:       ", catching up",
+	}
 	return name + reasons[r.Knowledge()]
 }
 
@@ -214,6 +222,11 @@ func searching(is bool) input { return func(r *rig) { r.isSearching = is } }
 func restart(r *rig) { r.Restart() }
 
 func ownCopy(r *rig) { r.NoteOwnCopy() }
+
+// losesSource lets a node with its own copy hear Ann, who goes down before her maps are copied.
+func losesSource(r *rig) { r.apply(ownCopy, hear(ann), becomes(ann, swim.Down), after(seedTime)) }
+
+func forgetsAll(r *rig) { r.core.members = nil }
 
 func askSeeds(r *rig) { r.ExpectLists() }
 
