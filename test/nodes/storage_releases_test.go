@@ -17,13 +17,15 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // The releases that have states in testdata/releases.
 var (
-	releasesWithLabels   = []string{"5addad0a", "f488dd33"}
+	releasesWithCopies   = []string{"10905273"} // Their states have lacks_maps and has_journal.
+	releasesWithLabels   = append([]string{"5addad0a", "f488dd33"}, releasesWithCopies...)
 	releasesWithDrops    = append([]string{"78efd21d"}, releasesWithLabels...) // their states name the keys that were dropped
 	releasesWithLeft     = append([]string{"0f4ac4ff"}, releasesWithDrops...)  // their states say whether the member has left
 	releasesWithServices = append([]string{"8c47db0"}, releasesWithLeft...)
@@ -192,6 +194,50 @@ func TestReleasedStatesKeepTheirDroppedKeys(t *testing.T) {
 			assert.Equal(t, "dropped keys that this version wrote", statefile.DroppedKeysIn(s.dir), want)
 		})
 	}
+}
+
+func TestReleasedStatesSayWhetherTheirCopyIsWhole(t *testing.T) {
+	for _, release := range releasesWithCopies {
+		for name, c := range map[string]struct {
+			sample    string
+			losesMaps bool
+			isWhole   bool
+		}{
+			"finished":    {sample: "finished", isWhole: true},
+			"lacks_maps":  {sample: "interrupted"},
+			"has_journal": {sample: "finished", losesMaps: true},
+		} {
+			t.Run(release+"/"+name, func(t *testing.T) {
+				dir := t.TempDir()
+				assert.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", release, c.sample))))
+				if c.losesMaps {
+					assert.Must(t, os.Remove(filepath.Join(dir, "maps")))
+				}
+				wantReadyWithoutSource(t, dir, c.isWhole)
+			})
+		}
+	}
+}
+
+// wantReadyWithoutSource starts a member whose seed stops before the member has caught up. Only a
+// member with a whole copy of its own becomes ready then.
+func wantReadyWithoutSource(t *testing.T, dir string, want bool) {
+	nodetest.OnSimulatedLAN(t, 1, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+		source := nodes[0]
+		fill(t, source.Map("late"), 50, 10_000)
+		time.Sleep(2 * time.Minute)
+		n, err := selkie.Start(t.Context(), selkie.Config{
+			Transport: network.Host(netip.MustParseAddrPort(parttest.Addr(1))).Listen(),
+			Seeds:     []string{parttest.Addr(0)},
+			DataDir:   dir,
+		})
+		assert.Must(t, err)
+		defer n.Close()
+		time.Sleep(time.Second)
+		assert.Must(t, source.Close())
+		time.Sleep(time.Minute)
+		assert.Equal(t, "ready", isReady(n), want)
+	}, nodetest.WithUpload(100<<10))
 }
 
 func TestStateOfALaterFormatStopsTheStartAndStaysUntouched(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,7 +19,7 @@ import (
 )
 
 // releasesWithServices are the releases whose samples have services, TLS and a drain.
-var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33"}
+var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273"}
 
 func releasedFile(t *testing.T, release, name string) []byte {
 	t.Helper()
@@ -61,6 +62,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"f488dd33", "keys-dropped", "e7ea0b58 aa2426e5", "e7ea0b58 aa2426e5", [2]string{"2027-01-01", "2027-01-02"}},
 		{"f488dd33", "keys-none", "none aa2426e5", "none aa2426e5", [2]string{"2027-01-02", "2027-01-03"}},
 		{"f488dd33", "keys-none-retired", "aa2426e5 none", "aa2426e5", [2]string{"2027-01-02", "2027-01-03"}},
+		{"10905273", "keys", "f808b11f 7545fd23 e1bd475a", "f808b11f 7545fd23", [2]string{"2027-01-03", "2027-01-04"}},
+		{"10905273", "keys-dropped", "f808b11f 7545fd23", "f808b11f 7545fd23", [2]string{"2027-01-02", "2027-01-03"}},
+		{"10905273", "keys-none", "none 7545fd23", "none 7545fd23", [2]string{"2027-01-03", "2027-01-04"}},
+		{"10905273", "keys-none-retired", "7545fd23 none", "7545fd23", [2]string{"2027-01-03", "2027-01-04"}},
 	} {
 		text := releasedFile(t, sample.release, sample.name)
 		f, err := readKeyFile(clitest.PrivateFile(t, "keys", text), false)
@@ -99,6 +104,10 @@ var releasedDrops = map[string]struct {
 	"f488dd33": {
 		kept:    []string{"e7ea0b58", "aa2426e5"},
 		dropped: map[string]string{"c4314dd4": "2027-01-01 22:11:07", "87db79c2": "2027-01-01 22:11:04"},
+	},
+	"10905273": {
+		kept:    []string{"f808b11f", "7545fd23"},
+		dropped: map[string]string{"e1bd475a": "2027-01-02 13:49:53", "785cad2a": "2027-01-02 13:49:50"},
 	},
 }
 
@@ -172,6 +181,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		"78efd21d": both + since02 + since03 + since04 + since05,
 		"5addad0a": both + since02 + since03 + since04 + since05 + since06,
 		"f488dd33": both + since02 + since03 + since04 + since05 + since06,
+		"10905273": both + since02 + since03 + since04 + since05 + since06,
 	} {
 		s, err := load(t, nil, nil, string(releasedFile(t, release, "agent.toml")))
 		if err != nil {
@@ -250,7 +260,7 @@ func TestReleasedDrainOpens(t *testing.T) {
 }
 
 func TestReleasedDrainOfAServiceOpens(t *testing.T) {
-	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33"} {
+	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273"} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", releasedFile(t, release, "drain-web")))
 		var p plan
 		assert.Must(t, newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
@@ -267,6 +277,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "78efd21d", soonAfter: "2026-12-31 00:00:22"},
 		{release: "5addad0a", soonAfter: "2027-01-01 00:46:45", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "f488dd33", soonAfter: "2027-01-01 22:11:13", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "10905273", soonAfter: "2027-01-02 13:50:00", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := releasedFile(t, sample.release, "restart")
@@ -281,6 +292,8 @@ func wantWholeHandover(t *testing.T, file []byte, now time.Time, webLabels, apiL
 		time.Sleep(time.Until(now))
 		h, err := loadHandover(dir)
 		assert.Must(t, err)
+		// An agent saves these in no particular order.
+		slices.SortFunc(h.Configured, func(a, b savedService) int { return strings.Compare(b.Name, a.Name) })
 		assert.Equal(t, "configured services", h.Configured, []savedService{
 			{Name: "web", Addr: "0.0.0.0:8080", Labels: webLabels},
 			{Name: "db", Addr: "0.0.0.0:5432", Failure: "exit status 1"},
@@ -296,6 +309,22 @@ func wantWholeHandover(t *testing.T, file []byte, now time.Time, webLabels, apiL
 	})
 }
 
+func TestReleasedRestartFileHasItsLease(t *testing.T) {
+	dir := filepath.Dir(clitest.PrivateFile(t, "restart", releasedFile(t, "10905273", "restart")))
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(parseTime(t, "2027-01-02 13:50:00")))
+		h, err := loadHandover(dir)
+		assert.Must(t, err)
+		assert.Equal(t, "leases", h.Leased, []savedLease{{
+			Lease:    "job",
+			Holder:   "vm:14180:ujkhgur4in secret=ZLTBMHMKKTHCEL5SY5WW",
+			Token:    1798897780702011,
+			Expires:  parseTime(t, "2027-01-02 13:50:19.829262199"),
+			Services: []savedService{{Name: "primary", Addr: "0.0.0.0:8083"}},
+		}})
+	})
+}
+
 func TestReleasedHistoryOpens(t *testing.T) {
 	for release, day := range map[string]string{
 		"dc9418c":  "2026-12-27",
@@ -304,6 +333,7 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"78efd21d": "2027-01-01",
 		"5addad0a": "2027-01-02",
 		"f488dd33": "2027-01-02",
+		"10905273": "2027-01-03",
 	} {
 		soonAfter := parseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, releasedFile(t, release, "history"), soonAfter) })
