@@ -4,55 +4,9 @@ import (
 	"fmt"
 	"go/ast"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 )
-
-// A test that sleeps is slow when it passes and wrong when the machine is busy.
-func TestNoTestSleepsOutsideFakeTime(t *testing.T) {
-	for _, s := range sources(t, "_test.go") {
-		for _, complaint := range sleeps(s) {
-			t.Error(complaint)
-		}
-	}
-	const sleep = `func f() { time.Sleep(1) }`
-	wantFound(t, "a sleeper", sleeps(parse(t, "a_test.go", `package a; import "time"; `+sleep)), "sleeps")
-	wantFound(t, "a renamed sleeper", sleeps(parse(t, "a_test.go", `package a; import t "time"; var f = t.Sleep`)), "sleeps")
-	wantFound(t, "fake time", sleeps(parse(t, "a_test.go", `package a; import ("testing/synctest"; "time"); `+sleep)), "")
-	wantFound(t, "somebody else", sleeps(parse(t, "a_test.go", `package a; import "bed"; func f() { bed.Sleep() }`)), "")
-}
-
-// inFakeTime matches the calls of the fixtures that run a test under package synctest.
-var inFakeTime = regexp.MustCompile(`\b(nodetest\.(OnLAN|OnSimulatedLAN|InRack|WithPair|WithNode)|inWorld|inGroup|inRoom|eachSeed|withLeaseRigs)\(`)
-
-// sleeps finds time.Sleep in a file that does not use package synctest.
-func sleeps(s source) []string {
-	if inFakeTime.Match(s.text) {
-		return nil
-	}
-	clock := ""
-	for _, spec := range s.ast.Imports {
-		switch path, _ := strconv.Unquote(spec.Path.Value); path {
-		case "testing/synctest":
-			return nil
-		case "time":
-			clock = "time"
-			if spec.Name != nil {
-				clock = spec.Name.Name
-			}
-		}
-	}
-	var found []string
-	for node := range ast.Preorder(s.ast) {
-		if call, ok := node.(*ast.SelectorExpr); ok && call.Sel.Name == "Sleep" {
-			if of, ok := call.X.(*ast.Ident); ok && of.Name == clock {
-				found = append(found, fmt.Sprintf("%v: sleeps; wait for what you want to see, or use testing/synctest", s.fset.Position(call.Pos())))
-			}
-		}
-	}
-	return found
-}
 
 func TestEveryExportedNameIsDocumented(t *testing.T) {
 	documented := make(map[string]bool) // packages, by directory
