@@ -46,6 +46,7 @@ type cluster struct {
 	isCalm     atomic.Bool // there was no fault of the network, and no start or stop
 	isScarce   atomic.Bool // some machine has had limited resources
 	maySuspect atomic.Bool // a link was too full for probes to be on time
+	mustStayUp atomic.Bool // The present fault is no reason to declare a member down.
 	wasCut     bool        // a running member may have been unreachable
 }
 

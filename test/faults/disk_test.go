@@ -181,8 +181,8 @@ func (c *cluster) idle() {
 		c.withoutEvents(func() { c.wait(70 * time.Second) })
 		return p.disk.total() - before
 	}
-	// The file of the members is written every minute, and is far smaller than the maps even in a
-	// large cluster.
+	// The file of the members is written once an hour, which can affect only one of the two
+	// measurements.
 	most := 4000 + 400*max(0, len(c.hosts)-mostBusy)
 	written := min(cost(), cost())
 	if written > most {

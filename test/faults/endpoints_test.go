@@ -106,21 +106,51 @@ func (c *cluster) silentServer() {
 	for _, p := range cutOff {
 		c.separate(p.host, silent.host, udp|tcp)
 	}
-	// A single link is noticed when one end probes the other, which takes at most two rounds of
-	// every second probe.
-	// TODO: Above 40 members over TCP or TLS, a member probes only its partners (rule 12.3), so it
-	// often misses this bound. Either the node has to find such a link without connecting to every
-	// peer, or those clusters need a weaker promise.
-	c.eventually(4*len(c.hosts)+10, func() *violation {
+	if len(cutOff) == 1 && c.isLarge() && !c.transport.hasUDP() {
+		c.outlastBrokenLink(caller, silent, healthy)
+		return
+	}
+	c.eventually(c.periodsToNoticeLink(), func() *violation {
 		endpoints, _ := c.resolve(caller, "web")
-		calls := func(p *process) bool {
-			return slices.ContainsFunc(endpoints, func(e selkie.Endpoint) bool { return e.Member().Addr() == p.host.addr })
-		}
-		if calls(silent) || !calls(healthy) {
+		if hasEndpointOf(endpoints, silent) || !hasEndpointOf(endpoints, healthy) {
 			return violated("services", "%v resolves web to %v, but reaches %v and not %v", caller, addrsOf(endpoints), healthy, silent)
 		}
 		return nil
 	})
+}
+
+// periodsToNoticeLink returns how long it can take until one end of a link probes the other, which
+// is two rounds of every second probe.
+func (c *cluster) periodsToNoticeLink() int { return 4*len(c.hosts) + 10 }
+
+func hasEndpointOf(endpoints []selkie.Endpoint, p *process) bool {
+	return slices.ContainsFunc(endpoints, func(e selkie.Endpoint) bool { return e.Member().Addr() == p.host.addr })
+}
+
+// outlastBrokenLink checks a single broken link above 40 members over TCP or TLS. Such members probe
+// only their partners (rule 12.3), so the caller may never notice it. It must keep the healthy
+// server, nobody may be declared down, and it must have both servers once the link has healed.
+func (c *cluster) outlastBrokenLink(caller, silent, healthy *process) {
+	c.mustStayUp.Store(true)
+	defer c.mustStayUp.Store(false)
+	for range c.periodsToNoticeLink() {
+		c.wait(c.period)
+		c.require(c.checkCalls(caller, healthy))
+	}
+	c.note("", "the link between %v and %v heals", caller, silent)
+	c.network.heal()
+	c.eventually(c.periodsToNoticeLink(), func() *violation { return c.checkCalls(caller, healthy, silent) })
+}
+
+// checkCalls checks that a caller sends calls for web to each of these servers.
+func (c *cluster) checkCalls(caller *process, servers ...*process) *violation {
+	endpoints, _ := c.resolve(caller, "web")
+	for _, server := range servers {
+		if !hasEndpointOf(endpoints, server) {
+			return violated("services", "%v resolves web to %v, but also reaches %v", caller, addrsOf(endpoints), server)
+		}
+	}
+	return nil
 }
 
 // silentMajority cuts a caller and two servers off from all other members, and then withdraws these

@@ -137,6 +137,9 @@ func (c *cluster) start(h *host) *process {
 			if e.Kind == selkie.EventDown && c.isCalm.Load() {
 				c.fail("", "%v declares %v down without a fault", p, e.Member)
 			}
+			if e.Kind == selkie.EventDown && c.mustStayUp.Load() {
+				c.fail("", "%v declares %v down, although others reach it", p, e.Member)
+			}
 			if e.Kind == selkie.EventSuspect && c.isCalm.Load() && !c.maySuspect.Load() {
 				c.fail("", "%v suspects %v without a fault", p, e.Member)
 			}
