@@ -44,7 +44,7 @@ func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint
 		most: most, node: node, dropped: dropped, connect: connect,
 		inUse: make(map[*packets]struct{}), routes: make(map[netip.AddrPort]*packets), dialling: make(map[netip.AddrPort]*queue),
 		opening: make(map[netip.AddrPort]bool), replacing: make(map[netip.AddrPort]*packets),
-		isStalled: func(p *packets) bool { return isRetransmitting(p.system()) },
+		isStalled: func(p *packets) bool { return isUnanswered(p.system()) },
 	}
 }
 

@@ -11,5 +11,5 @@ import (
 // acknowledged.
 func limitUnacknowledged(*net.TCPConn, time.Duration) bool { return false }
 
-// isRetransmitting reports false, so a stalled connection stays until its ping times out.
-func isRetransmitting(*net.TCPConn) bool { return false }
+// isUnanswered reports false, so a stalled connection stays until its ping times out.
+func isUnanswered(*net.TCPConn) bool { return false }
