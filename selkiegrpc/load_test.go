@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
@@ -38,6 +39,19 @@ func TestMain(m *testing.M) {
 // List takes a second instead, and is not counted.
 func startWork(t *testing.T, f *farm.Farm, d time.Duration, options ...grpc.DialOption) grpc_health_v1.HealthClient {
 	t.Helper()
+	return grpc_health_v1.NewHealthClient(connectToWork(t, f, d, options...))
+}
+
+// answerSlowly answers a call after about a second.
+func answerSlowly(_ any, stream grpc.ServerStream) error {
+	time.Sleep(800*time.Millisecond + rand.N(400*time.Millisecond))
+	return stream.SendMsg(new(grpc_health_v1.HealthCheckResponse))
+}
+
+// connectToWork is like startWork, but returns the connection. Methods of other services are slow,
+// and are not counted.
+func connectToWork(t *testing.T, f *farm.Farm, d time.Duration, options ...grpc.DialOption) *grpc.ClientConn {
+	t.Helper()
 	for _, m := range f.Servers {
 		server := grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
 			if _, isList := request.(*grpc_health_v1.HealthListRequest); isList {
@@ -49,7 +63,7 @@ func startWork(t *testing.T, f *farm.Farm, d time.Duration, options ...grpc.Dial
 				return nil, status.Error(codes.Internal, "no database")
 			}
 			return h(ctx, request)
-		}))
+		}), grpc.UnknownServiceHandler(answerSlowly))
 		grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 		go server.Serve(m.Listener())
 		t.Cleanup(server.Stop)
@@ -60,7 +74,7 @@ func startWork(t *testing.T, f *farm.Farm, d time.Duration, options ...grpc.Dial
 	t.Cleanup(func() { must(t, conn.Close()) })
 	conn.Connect()
 	<-time.After(time.Second)
-	return grpc_health_v1.NewHealthClient(conn)
+	return conn
 }
 
 func withoutKeys(client grpc_health_v1.HealthClient) farm.Call {
@@ -83,7 +97,7 @@ func TestFailedCallsAfterFaults(t *testing.T) {
 		farm.MeasureFaults(t, 50, func(t *testing.T, f *farm.Farm) farm.Call { return withoutKeys(startWork(t, f, 10*time.Millisecond)) })
 	})
 	t.Run("with a key", func(t *testing.T) {
-		farm.MeasureFaults(t, farm.Calls, func(t *testing.T, f *farm.Farm) farm.Call { return withKeys(startWork(t, f, 10*time.Millisecond)) })
+		farm.MeasureKeyedFaults(t, func(t *testing.T, f *farm.Farm) farm.Call { return withKeys(startWork(t, f, 10*time.Millisecond)) })
 	})
 }
 

@@ -75,7 +75,7 @@ func TestFailedCallsAfterFaults(t *testing.T) {
 		})
 	})
 	t.Run("with a key", func(t *testing.T) {
-		farm.MeasureFaults(t, farm.Calls, func(t *testing.T, f *farm.Farm) farm.Call {
+		farm.MeasureKeyedFaults(t, func(t *testing.T, f *farm.Farm) farm.Call {
 			transport := startWork(t, f, 10*time.Millisecond, nil)
 			transport.Key = byPath
 			return callsOf(transport, http.MethodGet)

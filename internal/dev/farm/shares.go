@@ -1,6 +1,7 @@
 package farm
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"sync"
@@ -40,15 +41,15 @@ func (f *Farm) MoveAllButOneAway() {
 
 // A pattern says how calls arrive at healthy servers.
 type pattern struct {
-	name       string
-	servers    []int
-	burst      int           // This many calls begin together.
-	interval   time.Duration // The bursts are this far apart.
-	slow       int           // This many of the first calls outlast all others.
-	polls      float64       // This part of the calls are long polls.
-	work       time.Duration // The other calls take this much longer than a short one.
-	hasNear    bool
-	hasNoBound bool
+	name      string
+	servers   []int
+	burst     int           // This many calls begin together.
+	interval  time.Duration // The bursts are this far apart.
+	slow      int           // This many of the first calls outlast all others.
+	polls     float64       // This part of the calls are long polls.
+	work      time.Duration // The other calls take this much longer than a short one.
+	hasNear   bool
+	mostShare float64 // The busiest server may get this many even shares; the default is 1.3.
 }
 
 var (
@@ -59,7 +60,8 @@ var (
 var patterns = []pattern{
 	{name: "beside slow calls", servers: anySize, burst: 1, interval: 10 * time.Millisecond, slow: 3},
 	{name: "a tenth are long polls", servers: anySize, burst: 1, interval: 10 * time.Millisecond, polls: 0.1},
-	{name: "half are long polls", servers: anySize, burst: 1, interval: 10 * time.Millisecond, polls: 0.5, hasNoBound: true},
+	// These shares vary widely, up to about 1.8. Two servers could never exceed a safe bound.
+	{name: "half are long polls", servers: []int{4, 8}, burst: 1, interval: 10 * time.Millisecond, polls: 0.5, mostShare: 3},
 	{name: "one near server", servers: anySize, burst: 1, interval: 10 * time.Millisecond, hasNear: true},
 	{name: "all calls take 500 ms", servers: four, burst: 1, interval: 10 * time.Millisecond, work: 500 * time.Millisecond},
 	{name: "2 calls a second", servers: four, burst: 1, interval: 500 * time.Millisecond},
@@ -71,7 +73,7 @@ var patterns = []pattern{
 }
 
 // MeasureShares logs the share of the busiest healthy server for each pattern of calls, and fails
-// the test if it is above 1.3 times an even share. connect starts the servers and the client.
+// the test if it is above the pattern's bound. connect starts the servers and the client.
 func MeasureShares(t *testing.T, connect func(*testing.T, *Farm) TimedCall) {
 	t.Helper()
 	for _, p := range patterns {
@@ -84,8 +86,8 @@ func MeasureShares(t *testing.T, connect func(*testing.T, *Farm) TimedCall) {
 					}
 					p.play(t, connect(t, f), servers)
 					t.Logf("%s: the busiest of %d servers: %.2f", p.name, servers, f.BusiestShare())
-					if f.BusiestShare() > 1.3 && !p.hasNoBound {
-						t.Error("at most 1.3 is allowed")
+					if most := cmp.Or(p.mostShare, 1.3); f.BusiestShare() > most {
+						t.Errorf("at most %v is allowed", most)
 					}
 				})
 			}
