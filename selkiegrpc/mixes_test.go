@@ -2,6 +2,8 @@ package selkiegrpc_test
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -53,4 +55,21 @@ func TestQuickCallsStayEvenBesideSlowOnes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Each of these methods has too few calls to be behind, but together they keep every server behind.
+func TestQuickCallsStayEvenBesideEightSlowMethods(t *testing.T) {
+	long.Only(t)
+	farm.MeasureMix(t, time.Minute, func(t *testing.T, f *farm.Farm) []farm.Flow {
+		conn := connectToWork(t, f, 20*time.Millisecond)
+		slow := func(ctx context.Context, _ string) error {
+			method := fmt.Sprint("/reports/Kind", rand.N(8))
+			request := new(grpc_health_v1.HealthCheckRequest)
+			return conn.Invoke(ctx, method, request, new(grpc_health_v1.HealthCheckResponse))
+		}
+		return []farm.Flow{
+			{Rate: 80, Call: slow},
+			{Rate: 20, Call: withoutKeys(grpc_health_v1.NewHealthClient(conn))},
+		}
+	})
 }
