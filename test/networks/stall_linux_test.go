@@ -119,6 +119,8 @@ func TestAReplacementThatStallsDoesNotBlockTheNextDial(t *testing.T) {
 
 	// Connections open, but their data is lost. An ordinary handshake would wait for ten seconds.
 	p.network.Ports[1].Filter(t, "ip", "input", "tcp flags psh drop")
-	p.sendFor(t, 7*time.Second, "lost")
+	p.sendFor(t, 2500*time.Millisecond, "lost")
+	assert.Equal(t, "dials after the first stall", p.sockets.dials.Load(), 2)
+	p.sendFor(t, 4*time.Second, "lost")
 	assert.Equal(t, "dials after both stalls", p.sockets.dials.Load(), 3)
 }
