@@ -268,6 +268,7 @@ func TestClustersOverConnections(t *testing.T) {
 				connections += n.Stats().Connections
 			}
 			s.t.Logf("%.1f connections and %d dials of a member; missing for %v", float64(connections)/90, s.network.Sent().Since(before).Dials/90, o.missing)
+			assert.AtMost(s.t, "the time for which healthy ones are missing", o.missing, 5*time.Second)
 		})
 	})
 	t.Run("power", func(t *testing.T) {
