@@ -130,6 +130,8 @@ type AccessRequest struct {
 // A Failure is the body of every answer with an error status.
 type Failure struct {
 	Error string `json:"error"`
+	// Applied is how many entries of a batch were written. No other route sets it.
+	Applied *int `json:"applied,omitempty"`
 }
 
 // Merge returns one JSON object with the keys of all the given objects, none of which may be empty.

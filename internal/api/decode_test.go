@@ -21,7 +21,7 @@ var requests = map[string]reflect.Type{
 	"register": reflect.TypeFor[RegisterRequest](), "deregister": reflect.TypeFor[DeregisterRequest](),
 	"drain/service": reflect.TypeFor[DrainServiceRequest](), "resume/service": reflect.TypeFor[ResumeServiceRequest](),
 	"found": reflect.TypeFor[FoundRequest](), "acquire": reflect.TypeFor[AcquireRequest](), "release": reflect.TypeFor[ReleaseRequest](),
-	"evict": reflect.TypeFor[EvictRequest](), "sync": reflect.TypeFor[SyncRequest](),
+	"evict": reflect.TypeFor[EvictRequest](), "sync": reflect.TypeFor[SyncRequest](), "batch": reflect.TypeFor[BatchRequest](),
 }
 
 // decoded returns what Decode makes of a body, in JSON. A route may be followed by ? and a
@@ -107,6 +107,7 @@ func TestRequestThatIsNotClearIsRefusedWithItsField(t *testing.T) {
 
 // clearRequests have a route, a body, and a part of the result.
 var clearRequests = [][3]string{
+	{"batch", `{"entries":[{"Key":"a","value":"MQ=="}, {"key":"b","deleted":true}]}`, `{"entries":[{"key":"a","value":"MQ=="},{"key":"b","deleted":true}]}`},
 	{"access", `{"Refuses_Key":" none ","refuses_certificate":"PEM","members":3}`, `{"refuses_key":"none","refuses_certificate":"PEM","members":3}`},
 	// The commands of release 0.2 send these.
 	{"write", `{"key":"a"}`, `{"key":"a"}`},

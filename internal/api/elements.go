@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"encoding/json"
 	"iter"
 )
 
@@ -19,15 +20,11 @@ const (
 func elements(container []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		inner := bytes.TrimSpace(container[1 : len(container)-1])
-		start, depth, inString := 0, 0, false
+		start, depth := 0, 0
 		for i := 0; i < len(inner); i++ {
 			switch c := inner[i]; {
-			case c == '\\':
-				i++
 			case c == '"':
-				inString = !inString
-			case inString:
-				continue
+				i += stringLength(inner[i:]) - 1
 			case c == '[' || c == '{':
 				depth++
 			case c == ']' || c == '}':
@@ -41,6 +38,32 @@ func elements(container []byte) iter.Seq[[]byte] {
 		}
 		if len(inner) > 0 {
 			yield(bytes.TrimSpace(inner[start:]))
+		}
+	}
+}
+
+// stringLength returns the length of the valid JSON string that begins a text, with its quotes.
+func stringLength(text []byte) int {
+	for end := 1; ; end++ {
+		end += bytes.IndexByte(text[end:], '"')
+		backslashes := end - len(bytes.TrimRight(text[:end], `\`))
+		if backslashes%2 == 0 {
+			return end + 1
+		}
+	}
+}
+
+// members returns the names and values of a valid JSON object, also those that repeat. It does not
+// copy the values.
+func members(object json.RawMessage) iter.Seq2[string, json.RawMessage] {
+	return func(yield func(string, json.RawMessage) bool) {
+		for member := range elements(object) {
+			end := stringLength(member)
+			var name string
+			_ = json.Unmarshal(member[:end], &name) // The string is valid.
+			if !yield(name, bytes.TrimLeft(member[end:], ": \t\r\n")) {
+				return
+			}
 		}
 	}
 }

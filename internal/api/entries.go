@@ -32,11 +32,18 @@ func CheckWriteOption(name string) error {
 	return nil
 }
 
-func (r *WriteRequest) check(f *fields) error {
+func (f *fields) checkWriteOptions() error {
 	for _, name := range f.others {
 		if err := CheckWriteOption(name); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func (r *WriteRequest) check(f *fields) error {
+	if err := f.checkWriteOptions(); err != nil {
+		return err
 	}
 	if err := f.require("key"); err != nil {
 		return err

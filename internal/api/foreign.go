@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 )
 
@@ -19,7 +20,7 @@ var errConsulFolder = errors.New(`the entry is from Consul's ?recurse, which wri
 // whyForeign explains the error of an entry by the store that has written it, if its fields show
 // that. The object may be cut off.
 func whyForeign(object json.RawMessage, err error) error {
-	fields := maps.Collect(members(object))
+	fields := maps.Collect(leadingMembers(object))
 	switch {
 	case fields["mod_revision"] != nil, bytes.Contains(fields["header"], []byte(`"cluster_id"`)):
 		return fmt.Errorf("the input is a dump of etcd, which cannot be imported as it is: convert it with %s", etcdConversion)
@@ -27,4 +28,21 @@ func whyForeign(object json.RawMessage, err error) error {
 		return errConsulFolder
 	}
 	return err
+}
+
+// leadingMembers is like members for an object that may be malformed or cut off.
+func leadingMembers(object json.RawMessage) iter.Seq2[string, json.RawMessage] {
+	return func(yield func(string, json.RawMessage) bool) {
+		d := json.NewDecoder(bytes.NewReader(object))
+		for _, err := d.Token(); err == nil && d.More(); {
+			var token json.Token
+			var value json.RawMessage
+			if token, err = d.Token(); err == nil {
+				err = d.Decode(&value)
+			}
+			if name, _ := token.(string); err == nil && !yield(name, value) {
+				return
+			}
+		}
+	}
 }

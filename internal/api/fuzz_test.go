@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -62,7 +63,7 @@ func FuzzDecode(f *testing.F) {
 			}
 			errs["leave"] = CheckLeave(body, nil)
 		})
-		// The constant covers the regular expression's working memory, which is pooled.
+		// The constant covers the working memory of package json, which is pooled.
 		if mean := allocated / len(errs); mean > 64*len(body)+64<<10 {
 			t.Errorf("a body of %d bytes allocated %d bytes for each type", len(body), mean)
 		}
@@ -81,6 +82,9 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("the key is %q, not %q", ours.Key, plain.Key)
 		}
 		checkSplitting(t, body)
+		if object, err := objectIn(body); err == nil {
+			assert.Equal(t, "the members", maps.Collect(members(object)), maps.Collect(leadingMembers(object)))
+		}
 	})
 }
 
@@ -93,6 +97,8 @@ func keepsLimits(req any) bool {
 	switch r := req.(type) {
 	case *JoinRequest:
 		return len(r.Seeds) <= maxElements && slices.ContainsFunc(r.Seeds, isWord)
+	case *BatchRequest:
+		return len(r.Entries) <= MaxBatchEntries
 	case *TagsRequest:
 		return max(len(r.Set), len(r.Unset)) <= maxElements
 	case *QueryRequest:
