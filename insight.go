@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/storage"
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -22,6 +23,7 @@ func init() {
 	insight.FactsOf = func(member any) catalog.Member { return member.(Member).facts() }
 	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
 	insight.KeyOf = func(m any, key string) any { return mapKey{m.(*Map), key} }
+	insight.EntriesOf = func(m any) any { return sortedByKey(m.(*Map).list()) }
 	insight.InspectMaps = storage.InspectMaps
 }
 
@@ -38,6 +40,10 @@ func (i nodeInsight) CatchUp(ctx context.Context, from ID) error {
 	ctx, cancel := i.node.loop.UntilClosed(ctx)
 	defer cancel()
 	return i.node.maps.replicated.CatchUp(ctx, from)
+}
+
+func (i nodeInsight) WriteInBatch(name, key string, value []byte) error {
+	return i.node.maps.write(name, key, value, replica.ReservedBurst)
 }
 
 func (i nodeInsight) Problems() []concern.Problem { return i.node.problems.Current(time.Now()) }

@@ -37,7 +37,8 @@ func TestMapMayChangeWhileItIsRead(t *testing.T) {
 	for _, key := range []string{"a", "b"} {
 		m.change(&replica.Entry{Key: key, Value: []byte{}})
 	}
-	w := m.subscribe(nil)
+	w := newMapWatcher(nil)
+	m.subscribeWithKeys(w)
 	for _, key := range []string{"a", "b"} {
 		e, _ := m.take(w)
 		assert.Equal(t, "first keys of a watcher", e.Key, key)
@@ -148,12 +149,36 @@ func TestWatchOfOneKeyIgnoresTheRestOfTheMap(t *testing.T) {
 		m.change(&replica.Entry{Key: strconv.Itoa(i), Value: []byte("old")})
 	}
 	key := "7"
-	allocations := testing.AllocsPerRun(10, func() { m.unsubscribe(m.subscribe(&key)) })
+	allocations := testing.AllocsPerRun(10, func() {
+		w := newMapWatcher(&key)
+		m.subscribeWithKeys(w)
+		m.unsubscribe(w)
+	})
 	assert.AtMost(t, "the allocations of a subscription", int(allocations), 10)
 
-	w := m.subscribe(&key)
-	assert.Equal(t, "the snapshot", m.takeAll(w), []Entry{{"7", []byte("old")}})
+	w := newMapWatcher(&key)
+	assert.Equal(t, "the snapshot", m.subscribeWithSnapshot(w), []Entry{{"7", []byte("old")}})
 	m.change(&replica.Entry{Key: "8", Value: []byte("new")})
 	m.change(&replica.Entry{Key: "7"})
 	assert.Equal(t, "the changes", m.takeAll(w), []Entry{{Key: "7"}})
+}
+
+func TestChangesDuringASnapshotComeOnceAndInOrder(t *testing.T) {
+	m := &Map{watchers: make(map[*mapWatcher]struct{})}
+	for _, key := range []string{"d", "c", "b", "a"} {
+		m.change(&replica.Entry{Key: key, Value: []byte("1")})
+	}
+	w := newMapWatcher(nil)
+	m.subscribeWithKeys(w)
+	var got []string
+	for e, ok := m.take(w); ok; e, ok = m.take(w) {
+		got = append(got, e.Key+string(e.Value))
+		if len(got) == 1 {
+			m.change(&replica.Entry{Key: "a", Value: []byte("2")})
+			m.change(&replica.Entry{Key: "b"})
+			m.change(&replica.Entry{Key: "c", Value: []byte("2")})
+			m.change(&replica.Entry{Key: "bb", Value: []byte("1")})
+		}
+	}
+	assert.Equal(t, "the entries", got, []string{"a1", "c2", "d1", "a2", "bb1"})
 }

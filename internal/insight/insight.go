@@ -23,6 +23,9 @@ type Node interface {
 	AwaitReport(ctx context.Context, holds func(Report) bool) error
 	// CatchUp copies the entries that the node lacks from another member, and waits for that.
 	CatchUp(ctx context.Context, from swim.ID) error
+	// WriteInBatch writes an entry of a map, but leaves the end of the burst to single writes. It
+	// keeps the value, and deletes the key if that is nil.
+	WriteInBatch(name, key string, value []byte) error
 	// Problems returns the node's problems with their causes.
 	Problems() []concern.Problem
 	// FruitlessSeeds names the seed sources that give no address, with the reasons.
@@ -75,6 +78,8 @@ var (
 	// KeyOf returns a value with the methods Watch and WatchBatches of a *selkie.Map, which report
 	// only one key.
 	KeyOf func(m any, key string) any
+	// EntriesOf returns the entries of a *selkie.Map as a []selkie.Entry, sorted by key.
+	EntriesOf func(m any) any
 	// InspectMaps returns why a node of a cluster would set the maps in a data directory aside, or
 	// fail to start with them.
 	InspectMaps func(dir, cluster string) (reason string, err error)

@@ -25,6 +25,8 @@ const (
 	MaxRate = 2000
 	// MaxBurst is how often it may write at once.
 	MaxBurst = 10_000
+	// ReservedBurst is how many of those writes a batch leaves to single writes.
+	ReservedBurst = 1000
 )
 
 // Errors of writes and items. After each of them nothing has changed.
@@ -176,13 +178,17 @@ type rate struct {
 // take reports whether an action with this cost may happen now. If it costs more than is left, the next
 // one has to wait for longer.
 func (r *rate) take(now time.Time, cost, perSecond, most float64) bool {
-	r.left = min(most, r.left+now.Sub(r.at).Abs().Seconds()*perSecond)
-	r.at = now
+	r.refill(now, perSecond, most)
 	if r.left < 1 {
 		return false
 	}
 	r.left -= cost
 	return true
+}
+
+func (r *rate) refill(now time.Time, perSecond, most float64) {
+	r.left = min(most, r.left+now.Sub(r.at).Abs().Seconds()*perSecond)
+	r.at = now
 }
 
 // wait returns how long nothing may happen.

@@ -180,7 +180,10 @@ func (m *Maps) Pending() int { return m.out.status().pending }
 func (m *Maps) RefusedByOthers() uint64 { return m.refused.Load() }
 
 // Write writes to the store as [replica.Store.Write] does, and sends the entry to all members.
-func (m *Maps) Write(name, k string, value []byte) (err error) {
+func (m *Maps) Write(name, k string, value []byte) error { return m.WriteLeaving(name, k, value, 0) }
+
+// WriteLeaving is like Write, but leaves a number of writes of the burst to other callers.
+func (m *Maps) WriteLeaving(name, k string, value []byte, reserved int) (err error) {
 	hasOlder := m.older.anyActive(m.cluster.Members)
 	m.With(func(s *replica.Store) {
 		err = m.cluster.Refusal() // This is asked while the store is held, so that a handover misses no write.
@@ -189,7 +192,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 		}
 		s.HasOlder = hasOlder
 		var e *replica.Entry
-		if e, err = s.Write(m.cfg.Now(), name, k, value); err != nil {
+		if e, err = s.WriteLeaving(m.cfg.Now(), name, k, value, reserved); err != nil {
 			return
 		}
 		if e.IsMerged() {
