@@ -156,7 +156,11 @@ func (c *Client) open(ctx context.Context, method, path string, body any) (io.Re
 	}
 	var f api.Failure
 	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f) // An answer that is not JSON has no reason.
-	return nil, &Error{Status: resp.StatusCode, Reason: strings.TrimPrefix(f.Error, "selkie: ")}
+	refusal := &Error{Status: resp.StatusCode, Reason: strings.TrimPrefix(f.Error, "selkie: ")}
+	if f.Applied != nil {
+		return nil, batchError{refusal, *f.Applied}
+	}
+	return nil, refusal
 }
 
 // checkOrigin rejects a success if a redirect has turned our request into a GET, or something other

@@ -71,15 +71,20 @@ func Response(r selkie.Response) client.Response {
 }
 
 func Entry(e selkie.Entry) client.Entry {
-	entry := client.Entry{Key: e.Key, Value: e.Value, Deleted: e.Value == nil}
+	entry := client.Entry{Value: e.Value, Deleted: e.Value == nil}
+	entry.Key, entry.KeyBytes = Key(e.Key)
 	if !entry.Deleted {
 		entry.ValueText = Text(e.Value)
 	}
-	if !utf8.ValidString(e.Key) {
-		entry.Key = string([]rune(e.Key))
-		entry.KeyBytes = []byte(e.Key)
-	}
 	return entry
+}
+
+// Key returns a key of a map as valid UTF-8, and also its bytes if those differ.
+func Key(key string) (text string, raw []byte) {
+	if utf8.ValidString(key) {
+		return key, nil
+	}
+	return string([]rune(key)), []byte(key)
 }
 
 // Text returns a payload as a text, or nil if it is not valid UTF-8.

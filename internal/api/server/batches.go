@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
+	"net/url"
+	"strings"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/api/describe"
-	"github.com/selkie-go/selkie/internal/escape"
 )
+
+func wantsBatches(query url.Values) bool { return strings.EqualFold(query.Get("watch"), "batches") }
 
 // serveBatches answers with a stream that a client can mirror: a snapshot of a map, and then its
 // changes. Only a member that is ready and has found its cluster can vouch for a snapshot.
@@ -32,26 +33,10 @@ func watchBatches(ctx context.Context, out stream, m watchable) {
 	})
 }
 
-// sendBatch writes the line of a batch one entry at a time, because a snapshot can be large.
 func sendBatch(out stream, batch []selkie.Entry, isSnapshot bool) error {
-	_, err := fmt.Fprintf(out, `{"snapshot":%t,"entries":[`, isSnapshot)
-	for i := 0; i < len(batch) && err == nil; i++ {
-		err = writeElement(out, describe.Entry(batch[i]), i == 0)
-	}
-	if err != nil {
+	opening := fmt.Sprintf(`{"snapshot":%t,"entries":[`, isSnapshot)
+	if err := writeEntries(out, opening, batch, "]}\n"); err != nil {
 		return err
 	}
-	return out.sendLine([]byte("]}"))
-}
-
-func writeElement(w io.Writer, element any, isFirst bool) error {
-	text, err := escape.Marshal(element)
-	if err != nil {
-		return err
-	}
-	if !isFirst {
-		text = append([]byte(","), text...)
-	}
-	_, err = w.Write(text)
-	return err
+	return out.flush()
 }

@@ -23,11 +23,9 @@ type guard struct {
 	refused func(Refusal, string)    // The callback may be nil.
 	hosts   []string
 	origins http.CrossOriginProtection
-	most    int64 // At most this many requests run at a time.
-	running atomic.Int64
-
-	mostForLeases    int64 // Unless this limit is zero, requests about leases are counted separately.
-	runningForLeases atomic.Int64
+	pools   pools
+	// patternOf returns the pattern of the route that would serve a request.
+	patternOf func(*http.Request) string
 
 	reloadTokens  atomic.Pointer[[]string] // These tokens are accepted only for a reload.
 	metricsTokens atomic.Pointer[[]string] // These tokens are accepted only for metrics and discovery.
@@ -35,7 +33,7 @@ type guard struct {
 	refreshing    atomic.Int64             // This many requests wait for refreshTokens.
 
 	mu       sync.Mutex
-	admitted map[*admission]struct{} // These untrusted requests are running. The two limits bound their number.
+	admitted map[*admission]struct{} // These untrusted requests are running. The pools bound their number.
 }
 
 func withoutEmpty(tokens ...string) *[]string {
@@ -102,8 +100,8 @@ func isToken(shown, token string) bool {
 }
 
 func newGuard(cfg Config) *guard {
-	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens, refused: cfg.Refused, admitted: make(map[*admission]struct{})}
-	g.mostForLeases = int64(cfg.MaxLeaseRequests)
+	g := &guard{pools: newPools(cfg), refreshTokens: cfg.RefreshTokens, refused: cfg.Refused, admitted: make(map[*admission]struct{})}
+	g.patternOf = func(r *http.Request) string { return r.Method + " " + r.URL.EscapedPath() }
 	g.reloadTokens.Store(new([]string))
 	g.metricsTokens.Store(new([]string))
 	g.tokens.Store(withoutEmpty(cfg.Token))
@@ -150,27 +148,18 @@ func (g *guard) admit(h http.Handler) http.Handler {
 			Refuse(w, http.StatusForbidden, err.Error())
 			return
 		}
-		running, most, kind := &g.running, g.most, "requests"
-		if g.mostForLeases > 0 && isAboutLeases(r) {
-			running = &g.runningForLeases
-			most = g.mostForLeases
-			kind = "requests about leases"
-		}
-		defer running.Add(-1)
-		if running.Add(1) > most {
-			Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d %s at a time", most, kind))
+		pool := g.pools.of(r, g.patternOf(r))
+		if err := pool.enter(); err != nil {
+			Reply(w, nil, err)
 			return
 		}
+		defer pool.leave()
 		if IsTrusted(r) {
 			h.ServeHTTP(w, r)
 			return
 		}
 		g.serveRevocably(h, w, r)
 	})
-}
-
-func isAboutLeases(r *http.Request) bool {
-	return strings.HasPrefix(r.URL.Path, "/api/v1/leases") || strings.HasPrefix(r.URL.Path, "/api/v1/leader")
 }
 
 // accepts reports whether the token of a request is good for its route.
@@ -191,7 +180,7 @@ func (g *guard) refresh(r *http.Request) {
 		return
 	}
 	defer g.refreshing.Add(-1)
-	if g.refreshing.Add(1) <= max(g.most/2, 1) {
+	if g.refreshing.Add(1) <= int64(max(g.pools.ordinary.limit/2, 1)) {
 		g.refreshTokens(r.Context())
 	}
 }

@@ -40,11 +40,11 @@ func TestReplacedTokenIsRefusedAndItsStreamsEnd(t *testing.T) {
 		go stream.ServeHTTP(httptest.NewRecorder(), requestWith("Bearer old"))
 		for _, step := range []struct {
 			token   string
-			streams int64
+			streams int
 		}{{"old", 1}, {"new", 0}} {
 			synctest.Wait()
 			s.SetTokens(step.token, "")
-			if synctest.Wait(); s.guard.running.Load() != step.streams {
+			if synctest.Wait(); running(s.guard.pools.ordinary) != step.streams {
 				t.Errorf("token %s: want %d streams", step.token, step.streams)
 			}
 		}

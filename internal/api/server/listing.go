@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/insight"
 )
 
@@ -96,29 +94,12 @@ func (s *Server) getMaps(w http.ResponseWriter, r *http.Request) {
 func (s *Server) answerEntries(w http.ResponseWriter, r *http.Request, m *selkie.Map) {
 	var entries []selkie.Entry // They share their values with the map.
 	isListed := s.listMapsFor(w, r, func() bool {
-		entries = nil
-		for key, value := range m.All() {
-			entries = append(entries, selkie.Entry{Key: key, Value: value})
-		}
+		entries = insight.EntriesOf(m).([]selkie.Entry)
 		return len(entries) > 0
 	})
 	if !isListed {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = writeEntries(w, entries) // The client may be gone.
-}
-
-// writeEntries encodes one entry at a time, because the JSON is several times as large as the map.
-func writeEntries(w io.Writer, entries []selkie.Entry) error {
-	if _, err := io.WriteString(w, "["); err != nil {
-		return err
-	}
-	for i, e := range entries {
-		if err := writeElement(w, describe.Entry(e), i == 0); err != nil {
-			return err
-		}
-	}
-	_, err := io.WriteString(w, "]\n")
-	return err
+	_ = writeEntries(w, "[", entries, "]\n") // The client may be gone.
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ import (
 func withMapNames(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		escaped, hasName := strings.CutPrefix(r.URL.EscapedPath(), "/api/v1/maps/")
+		if r.Method == http.MethodPost {
+			escaped = strings.TrimSuffix(escaped, api.BatchSuffix)
+		}
 		var err error
 		switch {
 		case r.URL.Path == "/api/v1/maps" && r.Method == http.MethodPost:
@@ -31,7 +35,8 @@ func withMapNames(h http.Handler) http.Handler {
 		case hasName && strings.Contains(escaped, "/"):
 			err = errors.New("the path goes on after the name of the map: write a slash in a name as %2F, and give a key as key")
 		case hasName:
-			err = api.CheckMapName(strings.TrimPrefix(r.URL.Path, "/api/v1/maps/"))
+			name, _ := url.PathUnescape(escaped) // EscapedPath returns a valid encoding.
+			err = api.CheckMapName(name)
 		}
 		if err != nil {
 			refuseInvalid(w, err)
@@ -56,7 +61,7 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 		watched = insight.KeyOf(m, key).(watchable)
 	}
 	switch watch, err := isOn(query, "watch"); {
-	case strings.EqualFold(query.Get("watch"), "batches"):
+	case wantsBatches(query):
 		s.serveBatches(w, r, watched)
 	case err != nil:
 		refuseInvalid(w, fmt.Errorf("%w; it may also be batches", err))
@@ -86,23 +91,31 @@ func (s *Server) answerEntry(w http.ResponseWriter, r *http.Request, m *selkie.M
 		Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
 		return
 	}
-	Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
+	Answer(w, showEntry(selkie.Entry{Key: key, Value: value}))
 }
 
 func watchMap(ctx context.Context, out stream, m watchable) {
 	for e := range m.Watch(ctx) {
-		if writeLine(out, describe.Entry(e)) != nil || out.flush() != nil {
+		if writeLine(out, showEntry(e)) != nil || out.flush() != nil {
 			return // the client is gone
 		}
 	}
 }
 
-func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
+// checkWriteHeaders returns an error if a header asks for a condition or an expiry.
+func checkWriteHeaders(r *http.Request) error {
 	for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "TTL"} {
 		if r.Header.Get(header) != "" {
-			refuseInvalid(w, api.CheckWriteOption(header))
-			return
+			return api.CheckWriteOption(header)
 		}
+	}
+	return nil
+}
+
+func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
+	if err := checkWriteHeaders(r); err != nil {
+		refuseInvalid(w, err)
+		return
 	}
 	var req api.WriteRequest
 	if !ReadBody(w, r, maxSend, &req) {

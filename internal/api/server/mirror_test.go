@@ -369,10 +369,10 @@ func TestMirrorThatIsNotReadEndsAfterAMinuteOrWithTheNode(t *testing.T) {
 			forEachMirror(t, func(t *testing.T, s *Server, route string) {
 				ask(t, s, route).open()
 				time.Sleep(soon)
-				assert.Equal(t, "streams before", s.streams.Load(), 1)
+				assert.Equal(t, "streams before", running(s.guard.pools.streams), 1)
 				assert.Must(t, wait(s))
 				synctest.Wait()
-				assert.Equal(t, "streams after", s.streams.Load(), 0)
+				assert.Equal(t, "streams after", running(s.guard.pools.streams), 0)
 			})
 		})
 	}

@@ -23,9 +23,13 @@ func Answer(w http.ResponseWriter, v any) {
 
 // Refuse answers with an error status and a reason.
 func Refuse(w http.ResponseWriter, status int, why string) {
+	refuseWith(w, status, api.Failure{Error: why})
+}
+
+func refuseWith(w http.ResponseWriter, status int, failure api.Failure) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = writeLine(w, api.Failure{Error: why})
+	_ = writeLine(w, failure)
 }
 
 // A statusError is an error with the HTTP status of its answer.

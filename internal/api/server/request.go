@@ -29,19 +29,33 @@ func WithBody[T any](most int64, handle func(context.Context, T) (any, error)) h
 
 // ReadBody decodes a request of at most most bytes with [api.Decode], or refuses it.
 func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool {
-	return accept(w, r, most, func(body []byte, parameters []string) error { return api.Decode(body, parameters, req) })
+	return accept(w, r, most, decodeInto(req))
 }
 
-// accept passes a request's body and parameter names to check, and refuses the request if check
-// fails.
-func accept(w http.ResponseWriter, r *http.Request, most int64, check func(body []byte, parameters []string) error) bool {
+// A bodyCheck is given a request's body and the names of its parameters.
+type bodyCheck func(body []byte, parameters []string) error
+
+func decodeInto(req any) bodyCheck {
+	return func(body []byte, parameters []string) error { return api.Decode(body, parameters, req) }
+}
+
+// accept refuses a request if its check fails.
+func accept(w http.ResponseWriter, r *http.Request, most int64, check bodyCheck) bool {
+	err := checkBody(w, r, most, check)
+	if err != nil {
+		Reply(w, nil, err)
+	}
+	return err == nil
+}
+
+// checkBody reads and checks a body of at most most bytes. Its error has the status of the refusal.
+func checkBody(w http.ResponseWriter, r *http.Request, most int64, check bodyCheck) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
 	if isRevoked(r) { // The token may have been revoked while the client held back its body.
-		return false // The guard sends the refusal.
+		return errRevoked // The guard replaces the answer with its own.
 	}
 	if _, big := errors.AsType[*http.MaxBytesError](err); big {
-		Refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
-		return false
+		return WithStatus(http.StatusRequestEntityTooLarge, "the request has more than %d bytes", most)
 	}
 	if err == nil {
 		var names []string
@@ -51,14 +65,14 @@ func accept(w http.ResponseWriter, r *http.Request, most int64, check func(body 
 		err = check(body, names)
 	}
 	if err != nil {
-		refuseInvalid(w, err)
+		return invalid(err)
 	}
-	return err == nil
+	return nil
 }
 
-func refuseInvalid(w http.ResponseWriter, err error) {
-	Refuse(w, http.StatusBadRequest, "invalid request: "+err.Error())
-}
+func invalid(err error) error { return WithStatus(http.StatusBadRequest, "invalid request: %w", err) }
+
+func refuseInvalid(w http.ResponseWriter, err error) { Reply(w, nil, invalid(err)) }
 
 // parametersOf returns the names in the query of a request, and their values, which are still
 // escaped. [url.URL.Query] would drop those that it cannot read. Names that begin with _ are

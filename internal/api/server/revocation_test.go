@@ -91,7 +91,7 @@ func TestWaitingRequestGets401WhenItsTokenIsRevoked(t *testing.T) {
 			}
 			setters[token]("next", token)
 			synctest.Wait()
-			assert.Equal(t, "requests while the token is still valid", s.guard.running.Load(), 1)
+			assert.Equal(t, "requests while the token is still valid", running(s.guard.pools.ordinary), 1)
 			setters[token]("next")
 			status, header, body := readAnswer(t, client)
 			assert.Equal(t, route, status, http.StatusUnauthorized)
@@ -135,7 +135,7 @@ func TestRevocationEndsAStreamThatNobodyReads(t *testing.T) {
 		}, headOf("GET /", "old")+"\r\n")
 		s.SetTokens("new")
 		synctest.Wait()
-		assert.Equal(t, "requests", s.guard.running.Load(), 0)
+		assert.Equal(t, "requests", running(s.guard.pools.ordinary), 0)
 		assert.Equal(t, "admissions", len(s.guard.admitted), 0)
 	})
 }

@@ -27,7 +27,8 @@ type Config struct {
 	Token       string   // Clients must send this token, unless it is empty.
 	Hosts       []string // Clients without a token may reach the server by these names.
 	ReadOnly    bool     // Requests that change something are refused.
-	MaxRequests int      // This limits concurrent requests, except for probes and static files. Half may be streams.
+	MaxRequests int      // This limits concurrent requests, except for streams, probes and static files.
+	MaxStreams  int      // This limits the streams. Zero stands for half of MaxRequests.
 	// MaxLeaseRequests gives the routes for leases a limit of their own, because each holder and
 	// contender has a request running much of the time. If it is zero, they count against
 	// MaxRequests.
@@ -74,7 +75,6 @@ type Server struct {
 	guard   *guard
 	handler http.Handler
 
-	streams         atomic.Int64 // This many streams are running.
 	waiting         atomic.Int64 // This many reads wait until the node knows more.
 	versions        versions
 	leaseView       leaseView
@@ -103,6 +103,10 @@ func New(node *selkie.Node, cfg Config) *Server {
 	guarded := http.NewServeMux()
 	for pattern, handler := range s.guardedRoutes() {
 		guarded.Handle(pattern, handler)
+	}
+	s.guard.patternOf = func(r *http.Request) string {
+		_, pattern := guarded.Handler(r)
+		return pattern
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", s.guard.admit(s.whileOpen(guarded)))
@@ -166,6 +170,8 @@ func (s *Server) guardedRoutes() Routes {
 		"POST /api/v1/broadcast":      s.changing(WithBody(maxSend, s.postBroadcast)),
 		"POST /api/v1/maps/{map}":     s.changing(s.postMap),
 		"POST /api/v1/sync":           s.changing(WithBody(maxSend, s.postSync)),
+
+		"POST /api/v1/maps/{map}/batch": s.changing(s.postBatch),
 	}
 	maps.Copy(routes, s.pageRoutes())
 	maps.Copy(routes, agentRoutes)

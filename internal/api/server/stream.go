@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -91,14 +90,8 @@ func (s stream) sendLine(rest []byte) error {
 // end limits the time for the last bytes, which the HTTP server writes.
 func (s stream) end() { s.limit(time.Now().Add(writeTime)) }
 
-// serveStream calls write to produce a streaming response, or answers 503 if too many streams are
-// open.
+// serveStream calls write to produce a streaming response. Its route must be known to [isStream].
 func (s *Server) serveStream(w http.ResponseWriter, contentType string, write func(stream)) {
-	defer s.streams.Add(-1)
-	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {
-		Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
-		return
-	}
 	out := newStream(w, contentType)
 	defer out.end()
 	defer out.hurryAfter(s.events.ended)()

@@ -80,6 +80,7 @@ func (r *tour) talk(to *Agent) {
 	payload := []byte("hello")
 	r.call("POST /api/v1/tags", "", Object{"set": Object{"zone": "b"}, "unset": []string{"draining"}})
 	r.call("POST /api/v1/maps/{map}", "", Object{"key": "k", "value": payload})
+	r.call("POST /api/v1/maps/{map}/batch", "", Object{"entries": []Object{{"key": "k", "value": payload}}, "sync": true})
 	r.call("POST /api/v1/sync", "", Object{"timeout_seconds": 30})
 	r.call("POST /api/v1/ping", "", Object{"to": to.Addr, "timeout_seconds": 30})
 	r.call("POST /api/v1/query", "", Object{"to": to.Addr, "payload": payload, "timeout_seconds": 30})

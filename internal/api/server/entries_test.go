@@ -1,0 +1,76 @@
+package server
+
+import (
+	"bytes"
+	"io"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/escape"
+)
+
+func FuzzEntriesHaveTheBytesOfTheClientsType(f *testing.F) {
+	f.Add("", []byte{})
+	f.Add("\xff<", []byte("\xfe"))
+	f.Add("\u200b", []byte("é\x7f\n\u2028\u202e&\"\U000e0001"))
+	f.Add("large", bytes.Repeat([]byte("x"), entryChunk))
+	f.Fuzz(func(t *testing.T, key string, value []byte) {
+		entries := []selkie.Entry{{Key: key, Value: value}, {Key: "deleted"}, {Key: key, Value: value}}
+		var described []client.Entry
+		for _, e := range entries {
+			described = append(described, describe.Entry(e))
+		}
+		want, err := escape.Marshal(described)
+		assert.Must(t, err)
+		var got strings.Builder
+		assert.Must(t, writeEntries(&got, "[", entries, "]"))
+		assert.Equal(t, "the listing", got.String(), string(want))
+	})
+}
+
+func liveHeap() int {
+	runtime.GC()
+	runtime.GC() // The second collection empties the pools.
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc)
+}
+
+func TestWatcherKeepsNoMemoryForWhatItHasDelivered(t *testing.T) {
+	long.Only(t)
+	const keys, watchers = 9000, 4
+	for _, route := range []string{"maps/m?watch=true", "maps/m?watch=batches"} {
+		nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+			s := New(n, Config{})
+			fill := func(value string) {
+				for i := range keys {
+					assert.Must(t, n.Map("m").Set(strconv.Itoa(i), []byte(value)))
+				}
+				time.Sleep(5 * time.Second)
+			}
+			fill("old")
+			for _, isLate := range []bool{false, true} {
+				before := liveHeap()
+				for i := range watchers {
+					body := ask(t, s, route).open()
+					if isLate { // All keys change while the client does not read.
+						fill(strconv.Itoa(i))
+					}
+					go io.Copy(io.Discard, body)
+				}
+				synctest.Wait()
+				assert.AtMost(t, "the bytes for each watcher of "+route, (liveHeap()-before)/watchers, 14*keys)
+			}
+		})
+	}
+}

@@ -1,0 +1,70 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/replica"
+)
+
+// postBatch writes a list of entries. Each of its answers says how many were applied, by which a
+// client also tells a refusal from that of an agent without this route.
+func (s *Server) postBatch(w http.ResponseWriter, r *http.Request) {
+	var result api.BatchResult
+	req, err := readBatch(w, r)
+	if err == nil {
+		result.Applied, err = s.writeBatch(r.Context(), r.PathValue("map"), req)
+	}
+	if err != nil {
+		refuseWith(w, statusOf(err), api.Failure{Error: err.Error(), Applied: &result.Applied})
+		return
+	}
+	result.Synced = req.Sync
+	result.OnlyCopy = req.Sync && s.hasOnlyCopy()
+	Answer(w, result)
+}
+
+// readBatch returns a batch whose entries are all valid.
+func readBatch(w http.ResponseWriter, r *http.Request) (req api.BatchRequest, err error) {
+	if err := checkWriteHeaders(r); err != nil {
+		return req, invalid(err)
+	}
+	if err := checkBody(w, r, api.MaxBatchBytes, decodeInto(&req)); err != nil {
+		return req, err
+	}
+	for i, e := range req.Entries {
+		const tooLarge = "entries[%d]: the %s has %d bytes, and at most %d are allowed"
+		switch {
+		case len(e.Key) > replica.MaxName:
+			return req, WithStatus(http.StatusRequestEntityTooLarge, tooLarge, i, "key", len(e.Key), replica.MaxName)
+		case len(e.Value) > replica.MaxValue && !e.Deleted:
+			return req, WithStatus(http.StatusRequestEntityTooLarge, tooLarge, i, "value", len(e.Value), replica.MaxValue)
+		}
+	}
+	return req, nil
+}
+
+func (s *Server) writeBatch(ctx context.Context, name string, req api.BatchRequest) (applied int, err error) {
+	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
+	if err != nil {
+		return 0, err
+	}
+	defer cancel()
+	name = strings.Clone(name) // The entries would otherwise keep the whole request line.
+	for i, e := range req.Entries {
+		var value []byte
+		if !e.Deleted {
+			value = append([]byte{}, e.Value...)
+		}
+		if err := s.insight.WriteInBatch(name, e.Key, value); err != nil {
+			return i, err
+		}
+	}
+	if req.Sync {
+		err = s.sync(ctx)
+	}
+	return len(req.Entries), err
+}
