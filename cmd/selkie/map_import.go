@@ -7,12 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 	"unicode/utf8"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
@@ -224,48 +222,4 @@ func startOfValue(value []byte) string {
 		start += " ..."
 	}
 	return start
-}
-
-// writeChanges writes one change after another, and waits with the last one until all are safe.
-func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange, timeout time.Duration) error {
-	if len(changes) == 0 { // An earlier import may have ended before its writes were safe.
-		return a.syncEarlierWrites(ctx, timeout)
-	}
-	const clearLine = "\r\x1b[K"
-	showsProgress := cli.IsInteractive(a.err)
-	if showsProgress {
-		defer fmt.Fprint(a.err, clearLine)
-	}
-	var shown time.Time
-	for i, change := range changes {
-		if showsProgress && time.Since(shown) > 200*time.Millisecond {
-			fmt.Fprintf(a.err, "\rwriting %d of %d", i+1, len(changes))
-			shown = time.Now()
-		}
-		e := describe.Entry(selkie.Entry{Key: change.Key, Value: change.Value})
-		err := a.tell(ctx, timeout+answerTime, func(c *client.Client, ctx context.Context) error {
-			if i < len(changes)-1 {
-				return writePatiently(func() error { return c.Write(ctx, name, e) })
-			}
-			if showsProgress {
-				fmt.Fprint(a.err, clearLine) // A warning may follow.
-			}
-			return writePatiently(func() error { return a.writeSynced(ctx, c, name, e, timeout) })
-		})
-		if err != nil {
-			return fmt.Errorf("write %d of %d, of the key %s: %w", i+1, len(changes), escape.Short(change.Key), err)
-		}
-	}
-	return nil
-}
-
-// writePatiently repeats a write while the agent refuses it as one too many. The limit on the rate
-// passes within a moment, so a refusal that lasts for seconds means that the maps are full.
-func writePatiently(write func() error) error {
-	const pause, patience = 50 * time.Millisecond, 3 * time.Second
-	for began := time.Now(); ; time.Sleep(pause) {
-		if err := write(); statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > patience {
-			return err
-		}
-	}
 }

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/replica"
+)
+
+// This file sends the writes of an import to the agent.
+
+const (
+	// importPatience is for how long an import accepts refusals without progress. The limit on the
+	// rate passes within a moment, so a refusal that lasts for seconds means that the maps are full.
+	importPatience = 3 * time.Second
+	writePause     = 50 * time.Millisecond
+	// batchPause lets the limit on the rate admit several batches, so that few are sent in vain.
+	batchPause = 250 * time.Millisecond
+
+	importBatchEntries = 128
+	// importBatchBytes keeps a batch about as small as the largest single write, for the sake of
+	// slow links and proxies.
+	importBatchBytes = replica.MaxValue
+)
+
+// An importWriter writes the changes of one import in their order.
+type importWriter struct {
+	app     *app
+	name    string
+	changes []mapChange
+	timeout time.Duration
+
+	written       int
+	showsProgress bool
+	shownAt       time.Time
+}
+
+// writeChanges writes the changes, and waits with the last one until all are safe.
+func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange, timeout time.Duration) error {
+	if len(changes) == 0 { // An earlier import may have ended before its writes were safe.
+		return a.syncEarlierWrites(ctx, timeout)
+	}
+	w := &importWriter{app: a, name: name, changes: changes, timeout: timeout, showsProgress: cli.IsInteractive(a.err)}
+	defer w.clearProgress()
+	err := w.writeBatches(ctx)
+	if err == nil {
+		err = w.writeSingly(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("write %d of %d, of the key %s: %w", w.written+1, len(changes), escape.Short(changes[w.written].Key), err)
+	}
+	return nil
+}
+
+// writeBatches writes all changes but the last. It leaves the rest to single writes if the agent is
+// too old for batches, or if other writers keep using the whole rate.
+func (w *importWriter) writeBatches(ctx context.Context) error {
+	progressAt := time.Now()
+	for w.written < len(w.changes)-1 && time.Since(progressAt) <= importPatience {
+		w.showProgress()
+		var applied int
+		var cause error
+		err := w.app.tell(ctx, w.timeout+answerTime, func(c *client.Client, ctx context.Context) error {
+			applied, cause = c.WriteBatch(ctx, w.name, w.nextBatch(), 0)
+			return cause
+		})
+		if applied > 0 {
+			w.written += applied
+			progressAt = time.Now()
+		}
+		switch {
+		case errors.Is(cause, errors.ErrUnsupported):
+			return nil
+		case statusOfRefusal(cause) == http.StatusTooManyRequests:
+			time.Sleep(batchPause)
+		case err != nil:
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *importWriter) nextBatch() []client.Entry {
+	var batch []client.Entry
+	size := 0
+	for _, change := range w.changes[w.written : len(w.changes)-1] {
+		size += len(change.Key) + len(change.Value)
+		if len(batch) == importBatchEntries || (len(batch) > 0 && size > importBatchBytes) {
+			break
+		}
+		batch = append(batch, change.entry())
+	}
+	return batch
+}
+
+func (c mapChange) entry() client.Entry {
+	return describe.Entry(selkie.Entry{Key: c.Key, Value: c.Value})
+}
+
+func (w *importWriter) writeSingly(ctx context.Context) error {
+	for w.written < len(w.changes) {
+		w.showProgress()
+		e := w.changes[w.written].entry()
+		err := w.app.tell(ctx, w.timeout+answerTime, func(c *client.Client, ctx context.Context) error {
+			if w.written < len(w.changes)-1 {
+				return writePatiently(func() error { return c.Write(ctx, w.name, e) })
+			}
+			w.clearProgress() // A warning may follow.
+			return writePatiently(func() error { return w.app.writeSynced(ctx, c, w.name, e, w.timeout) })
+		})
+		if err != nil {
+			return err
+		}
+		w.written++
+	}
+	return nil
+}
+
+// writePatiently repeats a write while the agent refuses it as one too many.
+func writePatiently(write func() error) error {
+	began := time.Now()
+	for {
+		err := write()
+		if statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > importPatience {
+			return err
+		}
+		time.Sleep(writePause)
+	}
+}
+
+func (w *importWriter) showProgress() {
+	if w.showsProgress && time.Since(w.shownAt) > 200*time.Millisecond {
+		fmt.Fprintf(w.app.err, "\rwriting %d of %d", w.written+1, len(w.changes))
+		w.shownAt = time.Now()
+	}
+}
+
+func (w *importWriter) clearProgress() {
+	if w.showsProgress {
+		fmt.Fprint(w.app.err, "\r\x1b[K")
+	}
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/replica"
+)
+
+// onBatch lets a function answer the batches that reach the agent.
+func (s *subject) onBatch(serve func(w http.ResponseWriter, r *http.Request, agent http.Handler)) {
+	agent := s.api
+	s.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, api.BatchSuffix) {
+			serve(w, r, agent)
+		} else {
+			agent.ServeHTTP(w, r)
+		}
+	})
+}
+
+func TestImportFallsBackToSingleWrites(t *testing.T) {
+	for status, body := range map[int]string{
+		http.StatusBadRequest:      `{"error":"an older agent"}`,
+		http.StatusNotFound:        "an agent of release 0.2",
+		http.StatusTooManyRequests: `{"error":"others use the whole rate","applied":0}`,
+	} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
+				s.onBatch(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { http.Error(w, body, status) })
+				_, said := s.mustRun(exportOf("k", 200, 1), "map import m")
+				assert.Equal(t, "the message", said, "entries read: 200, added: 200, changed: 0, deleted: 0\n")
+				assert.Equal(t, "the keys of the other member", other.Maps()["m"], 200)
+			})
+		})
+	}
+}
+
+func TestInterruptedImportNamesItsWriteAndCanBeRepeated(t *testing.T) {
+	withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
+		batches := 0
+		s.onBatch(func(w http.ResponseWriter, r *http.Request, agent http.Handler) {
+			batches++
+			if batches == 2 {
+				http.Error(w, `{"error":"it has left","applied":3}`, http.StatusBadGateway)
+				return
+			}
+			agent.ServeHTTP(w, r)
+		})
+		code, _, said := s.runWith(exportOf("k", 300, 1), "map", "import", "m")
+		if code != exit.Failed || !strings.HasSuffix(said, "write 132 of 300, of the key k131: it has left") {
+			t.Errorf("exit code %d: %s", code, said)
+		}
+		s.mustRun(exportOf("k", 300, 1), "map import m")
+		assert.Equal(t, "the keys of the other member", other.Maps()["m"], 300)
+		assert.Equal(t, "batches", batches, 4)
+	})
+}
+
+func TestLongImportLeavesRoomForAnotherWriter(t *testing.T) {
+	long.Only(t)
+	withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
+		const count = replica.MaxBurst + 5*replica.MaxRate // This takes longer than importPatience.
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for i := range 600 {
+				if err := s.node.Map("other").Set("k", nil); err != nil {
+					t.Errorf("write %d: %v", i, err)
+				}
+				time.Sleep(10 * time.Millisecond)
+			}
+		})
+		s.mustRun(exportOf("k", count, 1), "map import m")
+		assert.Equal(t, "the keys of the other member", other.Maps()["m"], count)
+		writer.Wait()
+	})
+}
+
+func TestBatchThatIsNotSafeInTimeStillCountsAsApplied(t *testing.T) {
+	inCutCluster(t, 2, func(t *testing.T, c cutCluster) {
+		agent, err := client.New("http://localhost", client.Options{HTTPClient: &http.Client{Transport: c}})
+		assert.Must(t, err)
+		c.cutOff(1)
+		applied, err := agent.WriteBatch(t.Context(), "m", []client.Entry{{Key: "a"}, {Key: "b"}}, 100*time.Millisecond)
+		assert.Equal(t, "the status", statusOfRefusal(err), http.StatusGatewayTimeout)
+		assert.Equal(t, "applied", applied, 2)
+	})
+}
