@@ -15,6 +15,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/spf13/cobra"
 )
@@ -85,9 +87,15 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 		}
 		return err == nil
 	}
-	answered(c.Call(ctx, http.MethodGet, "/api/v1/health", nil, &e.Health))
-	answered(c.Call(ctx, http.MethodPost, "/api/v1/disk", nil, &e.Disk))
-	e.AreWarningsUnknown = !answered(c.Call(ctx, http.MethodGet, "/api/v1/warnings", nil, &e.Warnings))
+	// fetch asks for the evidence of a check.
+	fetch := func(check, method, path string, result any) bool {
+		err := c.Call(ctx, method, path, nil, result)
+		e.NoteRefusal(err, check)
+		return answered(err)
+	}
+	fetch(doctor.CheckHealth, http.MethodGet, "/api/v1/health", &e.Health)
+	fetch("disk", http.MethodPost, "/api/v1/disk", &e.Disk)
+	e.AreWarningsUnknown = !fetch(api.WarningSettings, http.MethodGet, "/api/v1/warnings", &e.Warnings)
 	readiness := c.Call(ctx, http.MethodGet, "/readyz", nil, nil)
 	e.IsReady = answered(readiness)
 	if refusal, ok := errors.AsType[*client.Error](readiness); ok {
@@ -98,27 +106,29 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 		return err
 	}
 	if e.Self.Incomplete == "" { // Otherwise the agent would refuse, or keep the doctor waiting.
-		answered(c.Call(ctx, http.MethodGet, "/api/v1/services?all=true", nil, &e.Offers))
+		fetch("services", http.MethodGet, "/api/v1/services?all=true", &e.Offers)
 	}
-	answered(c.Call(ctx, http.MethodGet, "/api/v1/keys", nil, &e.Keys))
+	fetch(access.CheckKeys, http.MethodGet, "/api/v1/keys", &e.Keys)
 	e.Versions, err = c.Versions(ctx)
 	if err := cmp.Or(failure, err, gatherLeases(ctx, c, e)); err != nil {
 		return err
 	}
 	var report access.Report
-	var hasReport bool
 	var accessErr error
 	var asking sync.WaitGroup
-	asking.Go(func() { report, hasReport, accessErr = compareAccess(ctx, c, timeout) }) // so that a silent member costs one timeout
-	e.Answers, err = surveyAll(ctx, c, timeout)
+	asking.Go(func() { // A silent member then costs only one timeout.
+		accessErr = c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report)
+	})
+	e.Answers, err = surveyInTurn(ctx, c, timeout)
 	asking.Wait()
 	e.Access = report.Findings
-	e.IsAccessUnknown = !hasReport
+	e.IsAccessUnknown = !answered(accessErr)
+	e.NoteRefusal(accessErr, access.CheckKeys)
 	if !slices.ContainsFunc(report.Members, func(m access.Member) bool { return len(m.Retired)+len(m.Trust.Lists) > 0 }) {
 		// Nobody was shut out, so the members that are gone have missed no step.
 		e.Access = slices.DeleteFunc(e.Access, func(f access.Finding) bool { return f.Level == access.Skipped })
 	}
-	return cmp.Or(err, accessErr)
+	return cmp.Or(err, failure)
 }
 
 func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) error {
@@ -133,6 +143,20 @@ func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) err
 		e.LeaderError = cmp.Or(refusal.Reason, http.StatusText(refusal.Status))
 	}
 	return nil
+}
+
+// surveyInTurn waits for the survey of another reader, because an agent runs those one at a time.
+func surveyInTurn(ctx context.Context, c *client.Client, timeout time.Duration) ([]doctor.Answer, error) {
+	began := time.Now()
+	for {
+		answers, err := surveyAll(ctx, c, timeout)
+		if statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > 2*answerTime {
+			return answers, err
+		}
+		if err := chans.Sleep(ctx, time.Second/2); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // surveyAll makes all active members try the others, and returns their answers by address.

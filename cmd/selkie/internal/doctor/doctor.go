@@ -40,6 +40,8 @@ type Evidence struct {
 
 	Warnings           []api.Warning
 	AreWarningsUnknown bool // the agent does not list them
+
+	refusals map[string]string // refusals says by check why the agent has withheld its evidence.
 }
 
 // An Answer is that of one member to a survey.
@@ -83,12 +85,12 @@ func Examine(e *Evidence) []Finding {
 		{"versions", versions}, {"disk", disk}, {"services", services}, {"drains", drains},
 		{"leases", leases},
 	} {
-		for _, f := range check.run(e) {
+		for _, f := range e.unlessRefused(check.name, check.run(e)) {
 			f.Check = check.name
 			all = append(all, f)
 		}
 	}
-	return append(all, warnings(e)...)
+	return append(all, e.unlessRefused(api.WarningSettings, warnings(e))...)
 }
 
 func fine(format string, args ...any) []Finding { return access.OrFine(nil, format, args...) }
