@@ -82,6 +82,7 @@ var valueNames = map[string]string{
 	"data-dir": "DIR", "cluster": "NAME", "dns-domain": "DOMAIN", "tls-peer": "NAME", "join": "SEED", "max-packet": "BYTES",
 	"on-event": "COMMAND", "on-query": "COMMAND", "service": "NAME=PORT", "check": "NAME=TARGET", "status": "STATES",
 	"name": "NAME", "tag": "KEY=VALUE", "check-option": "NAME.KEY=VALUE", "metrics-token-file": "FILE", "voters": "NAMES",
+	"app-token-file": "FILE", "read-token-file": "FILE",
 }
 
 const valueAnnotation = "value"

@@ -24,8 +24,13 @@ machine, they find it by themselves. Otherwise, name it with --admin or SELKIE_A
 Only an http:// or https:// URL reaches another machine. A plain IP:port selects the agent
 with that address on this machine, and the command fails if there is none.
 
-HTTP requires the admin token. It is read from the file of --admin-token-file, or else
-from SELKIE_ADMIN_TOKEN, or else from the file that SELKIE_ADMIN_TOKEN_FILE names.`
+HTTP requires a token. It is read from the file of --admin-token-file, or else
+from SELKIE_ADMIN_TOKEN, or else from the file that SELKIE_ADMIN_TOKEN_FILE names. Give a command
+the least of the agent's tokens that it needs:
+
+  read    commands that only look, including doctor and backups
+  app     also lead, register, writes to maps, and the drain of a service
+  admin   everything else; a socket needs no token, and allows everything`
 
 const settingsTopic = `Every setting of 'selkie agent' is a flag, and can also be given in two other ways:
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -22,6 +23,15 @@ const (
 	traefikPath    = "/discovery/traefik"
 )
 
+// refuseDiscovery keeps the reason from the metrics token, because it may quote the command of a
+// seed source.
+func refuseDiscovery(w http.ResponseWriter, r *http.Request, why error) {
+	if roleIn(r.Context()) < RoleRead {
+		why = errors.New("'selkie doctor' has the reason")
+	}
+	refuseUnknown(w, "services", why)
+}
+
 // A targetGroup is an element of Prometheus's http_sd.
 type targetGroup struct {
 	Targets []string          `json:"targets"`
@@ -35,7 +45,7 @@ var notInLabelName = regexp.MustCompile(`\W`)
 func (s *Server) getPrometheusTargets(w http.ResponseWriter, r *http.Request) {
 	offers, err := s.awaitServices(r, serviceQuery{all: true})
 	if err != nil {
-		refuseUnknown(w, "services", err)
+		refuseDiscovery(w, r, err)
 		return
 	}
 	groups := []targetGroup{}
@@ -110,7 +120,7 @@ func (s *Server) getTraefikServices(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case err != nil:
-		refuseUnknown(w, "services", err)
+		refuseDiscovery(w, r, err)
 	case len(services) == 0:
 		Answer(w, struct{}{})
 	default:

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/subtle"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,52 +13,23 @@ import (
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/internal/escape"
-	"github.com/selkie-go/selkie/internal/input"
 )
 
 // A guard decides which requests are served.
 type guard struct {
-	tokens  atomic.Pointer[[]string] // If the list is empty, no token is required.
-	refused func(Refusal, string)    // The callback may be nil.
+	tokens  atomic.Pointer[Tokens] // If this is nil, no token is required.
+	refused func(Refusal, string)  // The callback may be nil.
 	hosts   []string
 	origins http.CrossOriginProtection
 	pools   pools
 	// patternOf returns the pattern of the route that would serve a request.
 	patternOf func(*http.Request) string
 
-	reloadTokens  atomic.Pointer[[]string] // These tokens are accepted only for a reload.
-	metricsTokens atomic.Pointer[[]string] // These tokens are accepted only for metrics and discovery.
-	refreshTokens func(context.Context)    // The callback may be nil.
-	refreshing    atomic.Int64             // This many requests wait for refreshTokens.
+	refreshTokens func(context.Context) // The callback may be nil.
+	refreshing    atomic.Int64          // This many requests wait for refreshTokens.
 
 	mu       sync.Mutex
 	admitted map[*admission]struct{} // These untrusted requests are running. The pools bound their number.
-}
-
-func withoutEmpty(tokens ...string) *[]string {
-	return new(slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return token == "" }))
-}
-
-// SetTokens replaces [Config.Token] with a list, any of which is accepted. Empty tokens are
-// ignored. Like SetReloadTokens and SetMetricsTokens, it ends the running requests whose tokens are
-// no longer accepted. Any goroutine may call it.
-func (s *Server) SetTokens(accepted ...string) {
-	s.guard.tokens.Store(withoutEmpty(accepted...))
-	s.guard.endRevoked()
-}
-
-// SetReloadTokens sets the tokens that are accepted for POST /-/reload and for nothing else. Empty
-// ones match no request. Any goroutine may call it.
-func (s *Server) SetReloadTokens(accepted ...string) {
-	s.guard.reloadTokens.Store(withoutEmpty(accepted...))
-	s.guard.endRevoked()
-}
-
-// SetMetricsTokens sets the tokens that are accepted only for GET /metrics and /discovery. Empty
-// ones match no request. Any goroutine may call it.
-func (s *Server) SetMetricsTokens(accepted ...string) {
-	s.guard.metricsTokens.Store(withoutEmpty(accepted...))
-	s.guard.endRevoked()
 }
 
 type trustedKey struct{}
@@ -77,7 +47,10 @@ func IsTrusted(r *http.Request) bool { return r.Context().Value(trustedKey{}) !=
 
 // Accepts reports whether the token of a request is accepted at this moment. The server checks each
 // request on arrival, so a handler needs this only if the token may have been revoked since.
-func (s *Server) Accepts(r *http.Request) bool { return s.guard.accepts(r) }
+func (s *Server) Accepts(r *http.Request) bool {
+	needed, _ := LeastRole(s.guard.patternOf(r))
+	return s.guard.roleOf(r) >= needed
+}
 
 // RefuseToken answers a request whose token is not accepted.
 func RefuseToken(w http.ResponseWriter) {
@@ -85,26 +58,12 @@ func RefuseToken(w http.ResponseWriter) {
 	Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
 }
 
-// hasAnyToken reports whether a request has one of the accepted tokens. The scheme may be in any
-// letter case, see RFC 9110, 11.1. A client may also send invisible characters copied from a token
-// file.
-func hasAnyToken(r *http.Request, accepted []string) bool {
-	shown, _ := input.CutKeyword(r.Header.Get("Authorization"), "Bearer ")
-	return slices.ContainsFunc(accepted, func(token string) bool {
-		return token != "" && (isToken(shown, token) || isToken(input.Trim(shown), token))
-	})
-}
-
-func isToken(shown, token string) bool {
-	return subtle.ConstantTimeCompare([]byte(shown), []byte(token)) == 1
-}
-
 func newGuard(cfg Config) *guard {
 	g := &guard{pools: newPools(cfg), refreshTokens: cfg.RefreshTokens, refused: cfg.Refused, admitted: make(map[*admission]struct{})}
 	g.patternOf = func(r *http.Request) string { return r.Method + " " + r.URL.EscapedPath() }
-	g.reloadTokens.Store(new([]string))
-	g.metricsTokens.Store(new([]string))
-	g.tokens.Store(withoutEmpty(cfg.Token))
+	if cfg.Token != "" {
+		g.tokens.Store(&Tokens{ByRole: [NumRoles][]string{RoleAdmin: {cfg.Token}}})
+	}
 	for _, host := range cfg.Hosts {
 		g.hosts = append(g.hosts, hostName(host))
 	}
@@ -135,41 +94,36 @@ func (g *guard) protect(h http.Handler) http.Handler {
 // admit rejects unauthorized requests, and limits how many authorized ones run concurrently.
 func (g *guard) admit(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ok := g.accepts(r)
-		if !ok {
+		role := g.roleOf(r)
+		if role == RoleNone {
 			g.refresh(r)
-			ok = g.accepts(r)
+			role = g.roleOf(r)
 		}
-		if !ok {
-			g.refuse(w, r)
+		if role == RoleNone {
+			g.refuseToken(w, r)
+			return
+		}
+		pattern := g.patternOf(r)
+		if needed, _ := LeastRole(pattern); role < needed {
+			g.refuseRole(w, r, role, needed)
 			return
 		}
 		if err := g.checkSite(r); err != nil {
 			Refuse(w, http.StatusForbidden, err.Error())
 			return
 		}
-		pool := g.pools.of(r, g.patternOf(r))
-		if err := pool.enter(); err != nil {
+		pool := g.pools.of(r, pattern, role)
+		if err := pool.enter(role); err != nil {
 			Reply(w, nil, err)
 			return
 		}
-		defer pool.leave()
+		defer pool.leave(role)
 		if IsTrusted(r) {
 			h.ServeHTTP(w, r)
 			return
 		}
-		g.serveRevocably(h, w, r)
+		g.serveRevocably(h, w, r, role)
 	})
-}
-
-// accepts reports whether the token of a request is good for its route.
-func (g *guard) accepts(r *http.Request) bool {
-	isReload := r.Method == http.MethodPost && r.URL.EscapedPath() == "/-/reload"
-	isScrape := (r.Method == http.MethodGet || r.Method == http.MethodHead) &&
-		slices.Contains([]string{"/metrics", prometheusPath, traefikPath}, r.URL.EscapedPath())
-	return g.hasToken(r) ||
-		(isReload && hasAnyToken(r, *g.reloadTokens.Load())) ||
-		(isScrape && hasAnyToken(r, *g.metricsTokens.Load()))
 }
 
 // refresh gives the program a chance to reload its tokens when a request has an unknown one. Only a
@@ -185,21 +139,26 @@ func (g *guard) refresh(r *http.Request) {
 	}
 }
 
-// hasToken reports whether a request has the token, or needs none.
-func (g *guard) hasToken(r *http.Request) bool {
-	accepted := *g.tokens.Load()
-	return len(accepted) == 0 || IsTrusted(r) || hasAnyToken(r, accepted)
+// roleOf returns the role that a request has at this moment.
+func (g *guard) roleOf(r *http.Request) Role {
+	tokens := g.tokens.Load()
+	if tokens == nil || IsTrusted(r) {
+		return RoleAdmin
+	}
+	return tokens.roleOf(r)
 }
 
-// mayRead reports whether admit would let a request pass.
-func (g *guard) mayRead(r *http.Request) bool { return g.hasToken(r) && g.checkSite(r) == nil }
+// mayRead reports whether admit would let a request read.
+func (g *guard) mayRead(r *http.Request) bool {
+	return g.roleOf(r) >= RoleRead && g.checkSite(r) == nil
+}
 
 // isOpen reports whether only the host and origin checks prevent cross-site reads. That is so if no
 // token is required and the request did not come through a unix socket, which a web page cannot
 // reach.
 func (g *guard) isOpen(r *http.Request) bool {
 	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
-	return len(*g.tokens.Load()) == 0 && !isSocket
+	return g.tokens.Load() == nil && !isSocket
 }
 
 // checkSite returns an error if a page of another site may have sent a request to a server without

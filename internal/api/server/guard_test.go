@@ -9,6 +9,10 @@ import (
 	"testing/synctest"
 )
 
+func adminTokens(accepted ...string) Tokens {
+	return Tokens{ByRole: [NumRoles][]string{RoleAdmin: accepted}}
+}
+
 func requestWith(authorization string) *http.Request {
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Authorization", authorization)
@@ -21,14 +25,14 @@ func TestSchemeMayBeInAnyCaseButNotTheToken(t *testing.T) {
 		"Bearer Secret": true, "bearer Secret": true, "BEARER  Secret": true,
 		"Bearer secret": false, "Bearer ": false, "Basic Secret": false, "": false,
 	} {
-		if g.hasToken(requestWith(header)) != want {
+		if g.mayRead(requestWith(header)) != want {
 			t.Errorf("%q: want %v", header, want)
 		}
 	}
 }
 
 func TestClientMayPassOnTheByteOrderMarkOfATokenFile(t *testing.T) {
-	if !newGuard(Config{Token: "Secret"}).hasToken(requestWith("Bearer \ufeffSecret")) {
+	if !newGuard(Config{Token: "Secret"}).mayRead(requestWith("Bearer \ufeffSecret")) {
 		t.Error("refused")
 	}
 }
@@ -43,13 +47,13 @@ func TestReplacedTokenIsRefusedAndItsStreamsEnd(t *testing.T) {
 			streams int
 		}{{"old", 1}, {"new", 0}} {
 			synctest.Wait()
-			s.SetTokens(step.token, "")
+			s.SetTokens(adminTokens(step.token, ""))
 			if synctest.Wait(); running(s.guard.pools.ordinary) != step.streams {
 				t.Errorf("token %s: want %d streams", step.token, step.streams)
 			}
 		}
 		for header, want := range map[string]bool{"Bearer old": false, "Bearer new": true, "": false} {
-			if s.guard.hasToken(requestWith(header)) != want {
+			if s.guard.mayRead(requestWith(header)) != want {
 				t.Errorf("%q: want %v", header, want)
 			}
 		}
@@ -58,7 +62,9 @@ func TestReplacedTokenIsRefusedAndItsStreamsEnd(t *testing.T) {
 
 func TestReloadTokenIsGoodForNoOtherRequest(t *testing.T) {
 	s := &Server{guard: newGuard(Config{Token: "new"})}
-	s.SetReloadTokens("old", "")
+	tokens := adminTokens("new")
+	tokens.Reload = []string{"old", ""}
+	s.SetTokens(tokens)
 	for _, c := range []struct {
 		method, path, authorization string
 		want                        bool

@@ -24,10 +24,11 @@ var errTooManyWaiting = errors.New("too many other reads are waiting")
 // whileWaiting calls a function that may wait, unless a quarter of the allowed requests already do.
 // These then cannot keep out the requests that the member is able to answer.
 func (s *Server) whileWaiting(ctx context.Context, limit time.Duration, wait func(context.Context) error) error {
-	defer s.waiting.Add(-1)
-	if s.waiting.Add(1) > int64(s.cfg.MaxRequests/4) {
+	role := roleIn(ctx)
+	if err := s.waiting.enter(role); err != nil {
 		return errTooManyWaiting
 	}
+	defer s.waiting.leave(role)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

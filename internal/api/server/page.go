@@ -144,7 +144,7 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 		default:
 			e.State = "not usable"
 		}
-		if o.MemberAddr == self && !o.Usable && s.cfg.CheckOutput != nil {
+		if o.MemberAddr == self && !o.Usable && s.cfg.CheckOutput != nil && roleIn(r.Context()) == RoleAdmin {
 			e.Output = explain.Lines(s.cfg.CheckOutput(o.Name, o.Addr.Port()))
 		}
 		if e.Reason == "" {

@@ -14,23 +14,40 @@ type pool struct {
 
 	mu      sync.Mutex
 	running int
+	byRole  [NumRoles]int
 }
 
 // enter counts a request until the call of leave, unless it returns an error.
-func (p *pool) enter() error {
+//
+// Readers get half of the pool, and readers and applications together seven eighths. The rest is
+// for the operator and for metrics. Applications need more than the three quarters that may wait
+// for a lease, or no room would be left for renewals.
+func (p *pool) enter(role Role) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.running >= p.limit {
-		return WithStatus(http.StatusServiceUnavailable, "the agent serves no more than %d %s", p.limit, p.what)
+	readShare, appShare := p.limit/2, p.limit*7/8
+	switch {
+	case p.running >= p.limit:
+		return p.refusal(p.limit, "")
+	case role == RoleRead && p.byRole[RoleRead] >= readShare:
+		return p.refusal(readShare, " for the read token")
+	case (role == RoleRead || role == RoleApp) && p.byRole[RoleRead]+p.byRole[RoleApp] >= appShare:
+		return p.refusal(appShare, " for the read and app tokens")
 	}
 	p.running++
+	p.byRole[role]++
 	return nil
 }
 
-func (p *pool) leave() {
+func (p *pool) refusal(limit int, forWhom string) error {
+	return WithStatus(http.StatusServiceUnavailable, "the agent serves no more than %d %s%s", limit, p.what, forWhom)
+}
+
+func (p *pool) leave(role Role) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.running--
+	p.byRole[role]--
 }
 
 // pools keep streams, requests about leases and all other requests from displacing each other.
@@ -51,11 +68,11 @@ func newPools(cfg Config) pools {
 }
 
 // of returns the pool of a request whose route has a pattern.
-func (p pools) of(r *http.Request, pattern string) *pool {
+func (p pools) of(r *http.Request, pattern string, role Role) *pool {
 	switch {
 	case isStream(r, pattern):
 		return p.streams
-	case isAboutLeases(r):
+	case isAboutLeases(r) && role >= RoleApp: // Readers must not displace renewals.
 		return p.leases
 	}
 	return p.ordinary

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -14,23 +15,27 @@ type Refusal string
 const (
 	RefusalMissing   Refusal = "missing"   // The request has no token.
 	RefusalWrong     Refusal = "wrong"     // The token is not accepted.
-	RefusalForbidden Refusal = "forbidden" // The metrics token was sent to another route.
+	RefusalForbidden Refusal = "forbidden" // The token's role does not allow the request.
 	RefusalRevoked   Refusal = "revoked"   // The token was revoked while the request was running.
 )
 
-func (g *guard) refuse(w http.ResponseWriter, r *http.Request) {
+func (g *guard) refuseToken(w http.ResponseWriter, r *http.Request) {
 	header := input.Trim(r.Header.Get("Authorization"))
-	switch {
-	case header == "" || strings.EqualFold(header, "Bearer"):
+	if header == "" || strings.EqualFold(header, "Bearer") {
 		g.report(RefusalMissing, r)
-		RefuseToken(w)
-	case hasAnyToken(r, *g.metricsTokens.Load()):
-		g.report(RefusalForbidden, r)
-		Refuse(w, http.StatusForbidden, "this token can only read /metrics and /discovery")
-	default:
+	} else {
 		g.report(RefusalWrong, r)
-		RefuseToken(w)
 	}
+	RefuseToken(w)
+}
+
+func (g *guard) refuseRole(w http.ResponseWriter, r *http.Request, role, needed Role) {
+	g.report(RefusalForbidden, r)
+	has := fmt.Sprintf("has only the %v role", role)
+	if role == RoleMetrics {
+		has = "can only read /metrics and /discovery"
+	}
+	Refuse(w, http.StatusForbidden, fmt.Sprintf("this token %s, and the request needs the %v role: use the %[2]v token or the agent's socket", has, needed))
 }
 
 func (g *guard) report(reason Refusal, r *http.Request) {

@@ -29,13 +29,15 @@ func WithBody[T any](most int64, handle func(context.Context, T) (any, error)) h
 
 // ReadBody decodes a request of at most most bytes with [api.Decode], or refuses it.
 func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool {
-	return accept(w, r, most, decodeInto(req))
+	return accept(w, r, most, decodeInto(r, req))
 }
 
 // A bodyCheck is given a request's body and the names of its parameters.
 type bodyCheck func(body []byte, parameters []string) error
 
-func decodeInto(req any) bodyCheck {
+// decodeInto returns a check that decodes into req, from which the log of changes takes the target.
+func decodeInto(r *http.Request, req any) bodyCheck {
+	noteBody(r.Context(), req)
 	return func(body []byte, parameters []string) error { return api.Decode(body, parameters, req) }
 }
 
@@ -52,7 +54,7 @@ func accept(w http.ResponseWriter, r *http.Request, most int64, check bodyCheck)
 func checkBody(w http.ResponseWriter, r *http.Request, most int64, check bodyCheck) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
 	if isRevoked(r) { // The token may have been revoked while the client held back its body.
-		return errRevoked // The guard replaces the answer with its own.
+		return statusError{errRevoked, http.StatusUnauthorized} // The guard replaces the answer with its own.
 	}
 	if _, big := errors.AsType[*http.MaxBytesError](err); big {
 		return WithStatus(http.StatusRequestEntityTooLarge, "the request has more than %d bytes", most)

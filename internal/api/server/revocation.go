@@ -17,6 +17,7 @@ var errRevoked = errors.New("the token of the request was revoked")
 type admission struct {
 	w       http.ResponseWriter
 	request *http.Request
+	role    Role
 	cancel  context.CancelCauseFunc
 
 	mu        sync.Mutex
@@ -29,10 +30,10 @@ type admissionKey struct{}
 
 // serveRevocably serves a request that has passed the guard, and ends it as soon as it would no
 // longer pass.
-func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Request) {
+func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Request, role Role) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
-	a := &admission{w: w, request: r, cancel: cancel}
+	a := &admission{w: w, request: r, role: role, cancel: cancel}
 	header := w.Header().Clone()
 	g.whileAdmitted(a, func() { h.ServeHTTP(a, r.WithContext(context.WithValue(ctx, admissionKey{}, a))) })
 	if !a.isRevoked {
@@ -58,19 +59,19 @@ func (g *guard) whileAdmitted(a *admission, serve func()) {
 		defer g.mu.Unlock()
 		delete(g.admitted, a)
 	}()
-	if !g.accepts(a.request) {
+	if g.roleOf(a.request) < a.role {
 		a.revoke()
 		return
 	}
 	serve()
 }
 
-// endRevoked ends the running requests whose tokens are no longer accepted.
+// endRevoked ends the running requests whose tokens have lost their role.
 func (g *guard) endRevoked() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for a := range g.admitted {
-		if !g.accepts(a.request) {
+		if g.roleOf(a.request) < a.role {
 			a.revoke()
 		}
 	}

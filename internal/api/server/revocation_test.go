@@ -76,23 +76,23 @@ func TestWaitingRequestGets401WhenItsTokenIsRevoked(t *testing.T) {
 	for route, token := range map[string]string{"POST /api/v1/ping": "admin", "GET /metrics": "metrics", "POST /-/reload": "reload"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := guardedBy("admin")
-			s.SetMetricsTokens("metrics")
-			s.SetReloadTokens("reload")
+			tokens := Tokens{ByRole: [NumRoles][]string{RoleMetrics: {"metrics"}, RoleAdmin: {"admin"}}, Reload: []string{"reload"}}
+			s.SetTokens(tokens)
 			client := sendOverPipe(t, s, func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Content-Encoding", "gzip")
 				<-r.Context().Done()
 				fmt.Fprint(w, "secret")
 			}, headOf(route, token)+"\r\n")
-			setters := map[string]func(...string){"admin": s.SetTokens, "metrics": s.SetMetricsTokens, "reload": s.SetReloadTokens}
-			for name, set := range setters {
-				if name != token {
-					set("other")
-				}
+			lists := map[string]*[]string{"admin": &tokens.ByRole[RoleAdmin], "metrics": &tokens.ByRole[RoleMetrics], "reload": &tokens.Reload}
+			for _, list := range lists {
+				*list = []string{"other"}
 			}
-			setters[token]("next", token)
+			*lists[token] = []string{"next", token}
+			s.SetTokens(tokens)
 			synctest.Wait()
 			assert.Equal(t, "requests while the token is still valid", running(s.guard.pools.ordinary), 1)
-			setters[token]("next")
+			*lists[token] = []string{"next"}
+			s.SetTokens(tokens)
 			status, header, body := readAnswer(t, client)
 			assert.Equal(t, route, status, http.StatusUnauthorized)
 			assert.Equal(t, "the encoding", header.Get("Content-Encoding"), "")
@@ -107,7 +107,7 @@ func TestRevocationEndsARequestWhoseBodyIsHeldBack(t *testing.T) {
 		client := sendOverPipe(t, s, func(w http.ResponseWriter, r *http.Request) {
 			ReadBody(w, r, 100, new(api.ForgetRequest))
 		}, headOf("POST /", "old")+"Content-Length: 20\r\n\r\n{")
-		s.SetTokens("new")
+		s.SetTokens(adminTokens("new"))
 		status, _, _ := readAnswer(t, client)
 		assert.Equal(t, "the status", status, http.StatusUnauthorized)
 		assert.AtMost(t, "the wait", time.Since(began), time.Second)
@@ -119,7 +119,7 @@ func TestBodyThatArrivesAfterTheRevocationHasNoEffect(t *testing.T) {
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader(`{"addr":"10.0.0.1:1"}`))
 	r.Header.Set("Authorization", "Bearer old")
 	s.guard.admit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.SetTokens("new")
+		s.SetTokens(adminTokens("new"))
 		assert.Equal(t, "the body is accepted", ReadBody(w, r, 100, new(api.ForgetRequest)), false)
 		assert.Equal(t, "the request can be exempted", Exempt(r), false)
 	})).ServeHTTP(httptest.NewRecorder(), r)
@@ -133,7 +133,7 @@ func TestRevocationEndsAStreamThatNobodyReads(t *testing.T) {
 			defer out.end()
 			assert.Equal(t, "the flush fails", out.flush() != nil, true)
 		}, headOf("GET /", "old")+"\r\n")
-		s.SetTokens("new")
+		s.SetTokens(adminTokens("new"))
 		synctest.Wait()
 		assert.Equal(t, "requests", running(s.guard.pools.ordinary), 0)
 		assert.Equal(t, "admissions", len(s.guard.admitted), 0)
@@ -151,7 +151,7 @@ func TestAnswerThatARevocationCutsOffDoesNotLookComplete(t *testing.T) {
 		}, headOf("POST /", "old")+"\r\n"), nil)
 		assert.Must(t, err)
 		defer answer.Body.Close()
-		s.SetTokens("new")
+		s.SetTokens(adminTokens("new"))
 		_, err = io.ReadAll(answer.Body)
 		assert.Equal(t, "the error", err, io.ErrUnexpectedEOF)
 	})
@@ -162,7 +162,7 @@ func TestExemptAndTrustedRequestsOutlastTheToken(t *testing.T) {
 		s, w := guardedBy("old"), httptest.NewRecorder()
 		s.handler = s.guard.admit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if isTrusted || Exempt(r) {
-				s.SetTokens("new")
+				s.SetTokens(adminTokens("new"))
 				Reply(w, "done", r.Context().Err())
 			}
 		}))

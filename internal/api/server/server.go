@@ -55,6 +55,9 @@ type Config struct {
 	// [Server.SetTokens], and must return soon.
 	RefreshTokens func(context.Context)
 
+	// Changes logs the requests that change something, unless it is nil.
+	Changes *ChangeLog
+
 	// Refused is called for each request that is refused or ended because of its token. It must not
 	// block.
 	Refused func(reason Refusal, remoteAddr string)
@@ -75,7 +78,7 @@ type Server struct {
 	guard   *guard
 	handler http.Handler
 
-	waiting         atomic.Int64 // This many reads wait until the node knows more.
+	waiting         pool // waiting has the reads that wait until the node knows more.
 	versions        versions
 	leaseView       leaseView
 	latestInventory atomic.Pointer[inventory]
@@ -94,6 +97,7 @@ func New(node *selkie.Node, cfg Config) *Server {
 	s := &Server{
 		node: node, insight: insight.Of(node),
 		cfg: cfg, started: time.Now(), events: cfg.Events, guard: newGuard(cfg),
+		waiting: pool{limit: cfg.MaxRequests / 4},
 	}
 	if s.events == nil {
 		s.events = NewEventLog()
@@ -102,7 +106,7 @@ func New(node *selkie.Node, cfg Config) *Server {
 	s.events.Await()
 	guarded := http.NewServeMux()
 	for pattern, handler := range s.guardedRoutes() {
-		guarded.Handle(pattern, handler)
+		guarded.Handle(pattern, cfg.Changes.wrap(pattern, handler))
 	}
 	s.guard.patternOf = func(r *http.Request) string {
 		_, pattern := guarded.Handler(r)

@@ -77,10 +77,20 @@ func (s *Server) postBroadcast(_ context.Context, req api.BroadcastRequest) (any
 // postQuery sends a query to members, and streams their answers.
 func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 	var req api.QueryRequest
-	if !ReadBody(w, r, maxSend, &req) {
+	err := checkBody(w, r, maxSend, decodeInto(r, &req))
+	role := roleIn(r.Context())
+	switch {
+	case err == nil && isDiagnostic(req.Payload):
+		OmitChange(r.Context())
+	case role < RoleAdmin:
+		OmitChange(r.Context()) // Like any other forbidden request, it counts as a refusal instead.
+		s.guard.refuseRole(w, r, role, RoleAdmin)
+		return
+	case err != nil:
+		Reply(w, nil, err)
 		return
 	}
-	if s.cfg.ReadOnly {
+	if s.cfg.ReadOnly || role < RoleAdmin {
 		// Inspection queries are allowed, as they never reach the application. In a survey, all
 		// members ping each other.
 		if !inspect.IsQuestion(req.Payload) {
@@ -94,6 +104,13 @@ func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 		defer s.surveying.Unlock()
 	}
 	s.query(w, r, req)
+}
+
+// isDiagnostic reports whether a query is one of those that the commands send to examine a cluster.
+// Other questions of package inspect do not count, because an older member passes what it does not
+// know to its handler or its program, with whatever the caller has appended.
+func isDiagnostic(payload []byte) bool {
+	return string(payload) == inspect.VersionQuestion || string(payload) == inspect.SurveyQuestion
 }
 
 // asked returns the members that a query is for.

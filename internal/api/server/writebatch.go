@@ -18,6 +18,7 @@ func (s *Server) postBatch(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		result.Applied, err = s.writeBatch(r.Context(), r.PathValue("map"), req)
 	}
+	noteApplied(r.Context(), result.Applied)
 	if err != nil {
 		refuseWith(w, statusOf(err), api.Failure{Error: err.Error(), Applied: &result.Applied})
 		return
@@ -32,7 +33,7 @@ func readBatch(w http.ResponseWriter, r *http.Request) (req api.BatchRequest, er
 	if err := checkWriteHeaders(r); err != nil {
 		return req, invalid(err)
 	}
-	if err := checkBody(w, r, api.MaxBatchBytes, decodeInto(&req)); err != nil {
+	if err := checkBody(w, r, api.MaxBatchBytes, decodeInto(r, &req)); err != nil {
 		return req, err
 	}
 	for i, e := range req.Entries {

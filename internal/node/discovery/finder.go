@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/chans"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -91,6 +92,12 @@ func (d *Finder) SetSeeds(seeds []string, sources []Source) error {
 	return d.loop.Do(func() {
 		d.dropSources(d.lasting())
 		d.useSources(next)
+		if len(sources) > 0 && d.cfg.Problems.Has(time.Now(), problem.NoSeed) {
+			// The problem stays for now, but must not quote an earlier source. The caller may have
+			// replaced that in order to keep its name and its errors private.
+			cause := concern.NoSeed.With("no earlier seed has answered, and the new ones are being asked")
+			d.cfg.Problems.SetCauses(time.Now(), problem.NoSeed, cause)
+		}
 		d.CheckSeeds()
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/input"
 )
 
@@ -19,7 +20,7 @@ func (v *validator) admin(_ context.Context, p *plan) error {
 	}
 	// Do not warn about the environment variable, which may be meant for CLI commands in the same
 	// shell.
-	if v.set.tokenFile != "" && p.admin.Network != "tcp" && !v.set.isFromEnvironment("admin-token-file") {
+	if v.set.hasTokenFile(server.RoleAdmin) && p.admin.Network != "tcp" && !v.set.isFromEnvironment("admin-token-file") {
 		v.warn(v.set.called("admin-token-file") + " has no effect without --admin http://host:port")
 	}
 	return nil
@@ -55,19 +56,23 @@ func (v *validator) adminEndpoint(p *plan) (err error) {
 		return fmt.Errorf("admin endpoint: %w", err)
 	}
 	if p.admin.Network == "tcp" {
-		p.token, err = v.token()
+		p.tokens[server.RoleAdmin], err = v.token()
 	}
 	return err
 }
 
+func (p *plan) hasAdminToken() bool { return p.tokens[server.RoleAdmin].Value != "" }
+
+// token reads the admin token, which is optional beside a lesser one.
 func (v *validator) token() (input.Token, error) {
-	path := v.set.tokenFile
-	if r := v.running; r != nil && r.token.Value != "" && r.set.tokenFile == path && safefile.IsStream(path) {
-		return r.token, nil
+	path := v.set.tokenFiles[server.RoleAdmin]
+	if r := v.running; r != nil && r.hasAdminToken() && r.set.tokenFiles[server.RoleAdmin] == path && safefile.IsStream(path) {
+		return r.tokens[server.RoleAdmin], nil
 	}
 	token, err := socket.ReadToken(path, v.set.readable)
-	if err == nil && token.Value == "" {
-		err = exit.Errorf(exit.Usage, "an admin endpoint over http needs a token, in %s or in --admin-token-file", socket.TokenVariable)
+	if err == nil && token.Value == "" && !v.set.hasTokenFile(lesserRoles...) {
+		err = exit.Errorf(exit.Usage, "an admin endpoint over http needs a token, in %s or in --admin-token-file, "+
+			"or else in --app-token-file, --read-token-file or --metrics-token-file", socket.TokenVariable)
 	}
 	source := cmp.Or(path, socket.TokenVariable)
 	if _, isQuoted := input.Unquote(token.Value); isQuoted {

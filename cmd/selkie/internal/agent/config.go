@@ -9,9 +9,11 @@ import (
 	"github.com/lmittmann/tint"
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/logqueue"
 )
 
 // DefaultPort is used if --bind names no port.
@@ -37,6 +39,13 @@ func (g *agent) config() selkie.Config {
 func (g *agent) logger() *slog.Logger {
 	g.level.Set(g.set.slogLevel())
 	return g.set.logger(g.err, &g.level)
+}
+
+// changeLog returns the log of --log-changes. It has a queue of its own, so that a busy client
+// cannot displace the agent's other lines.
+func (g *agent) changeLog() (*server.ChangeLog, *logqueue.Queue) {
+	log, lines := logqueue.Wrap(g.tap.beside(g.set.logger(g.err, slog.LevelInfo)).With("log", "changes"))
+	return &server.ChangeLog{Log: log, Caller: socket.Caller}, lines
 }
 
 func (s *settings) logger(w io.Writer, level slog.Leveler) *slog.Logger {

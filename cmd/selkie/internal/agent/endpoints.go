@@ -17,6 +17,7 @@ import (
 const (
 	noEndpointWarning = "there is no admin endpoint, so commands cannot reach this agent"
 	noSocketWarning   = "the default socket cannot be opened, so commands reach this agent only over HTTP"
+	noControlWarning  = "this agent has neither its default socket nor an admin token, so commands cannot control it: set --admin-token-file"
 )
 
 // adminEndpoints are the listeners of the admin API. Either or both may be nil.
@@ -88,6 +89,9 @@ func inOwnDirectory(at socket.Endpoint, open func(context.Context) (net.Listener
 		return open(ctx)
 	}
 }
+
+// lacksSocket reports whether the agent can be reached only over TCP.
+func (e adminEndpoints) lacksSocket() bool { return e.http != nil && !socket.HoldsSpare(e.unix) }
 
 // renew opens the Unix socket again if its file is gone.
 func (e adminEndpoints) renew(ctx context.Context, log *slog.Logger) {

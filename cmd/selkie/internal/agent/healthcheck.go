@@ -206,7 +206,10 @@ func checkCommand(ctx context.Context, command string) checkResult {
 // URL of a check may have a password. Windows ignores the case of names.
 func isSecretVariable(variable string) bool {
 	name, _, _ := strings.Cut(variable, "=")
-	secret := []string{socket.TokenVariable, socket.TokenFileVariable, "SELKIE_METRICS_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK"}
+	secret := []string{
+		socket.TokenVariable, socket.TokenFileVariable, "SELKIE_APP_TOKEN_FILE", "SELKIE_READ_TOKEN_FILE",
+		"SELKIE_METRICS_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK",
+	}
 	return slices.Contains(secret, strings.ToUpper(name))
 }
 

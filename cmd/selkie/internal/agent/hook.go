@@ -44,9 +44,11 @@ type hook struct {
 	snapshot snapshotSource // snapshot is nil if the command gets no snapshots.
 	// isInformed reports whether the agent knows the members of its cluster at the moment.
 	isInformed func() bool
-	env        func() []string
-	log        *slog.Logger
-	limit      time.Duration
+	// isPrivate reports whether the API may show only the program of the command. It may be nil.
+	isPrivate func() bool
+	env       func() []string
+	log       *slog.Logger
+	limit     time.Duration
 
 	mu      sync.Mutex
 	waiting server.Queues
@@ -118,7 +120,7 @@ func (h *hook) problem(now time.Time) (p client.Problem, ok bool) {
 	if h.lost.IsZero() || now.Sub(h.lost) > lossMemory {
 		return p, false
 	}
-	text := fmt.Sprintf("the command of --on-event is too slow: %d events were dropped since the start: %s", h.waiting.Dropped(), h.command)
+	text := fmt.Sprintf("the command of --on-event is too slow: %d events were dropped since the start: %s", h.waiting.Dropped(), h.shownCommand())
 	return client.Problem{Kind: string(selkie.ProblemLost), Since: h.slow, Text: text}, true
 }
 
@@ -191,7 +193,17 @@ func (h *hook) settleSnapshot(isDelivered bool) {
 func (h *hook) latestFailure() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.failure
+	if h.failure == "" {
+		return ""
+	}
+	return fmt.Sprintf("the event handler %.80q failed for its latest event, %s", h.shownCommand(), h.failure)
+}
+
+func (h *hook) shownCommand() string {
+	if h.isPrivate != nil && h.isPrivate() {
+		return programOf(h.command)
+	}
+	return h.command
 }
 
 // close makes run return after the waiting events.
@@ -233,7 +245,7 @@ func (h *hook) serve(ctx context.Context, e server.Event) {
 		return
 	}
 	h.failed++
-	h.failure = fmt.Sprintf("the event handler %.80q failed for its latest event, %s: %v", h.command, e.Kind, err)
+	h.failure = fmt.Sprintf("%s: %v", e.Kind, err)
 	h.log.Warn("event command failed", "command", h.command, "event", e.Kind, "member", e.Addr, "error", err, "said", said.String())
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
@@ -36,12 +38,26 @@ type leaseRig struct {
 	api        *client.Client
 	configPath string
 	logged     lockedLog // about leases
+	isOverTCP  atomic.Bool
+}
+
+// requireToken sets the admin token, and sends later requests as if over TCP.
+func (r *leaseRig) requireToken(token string) {
+	r.isOverTCP.Store(true)
+	r.server.SetTokens(server.Tokens{ByRole: [server.NumRoles][]string{server.RoleAdmin: {token}}})
+}
+
+func (r *leaseRig) endpoint() http.Handler {
+	if r.isOverTCP.Load() {
+		return r.server
+	}
+	return r.server.Trusted()
 }
 
 // RoundTrip implements [http.RoundTripper].
 func (r *leaseRig) RoundTrip(req *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
-	r.server.ServeHTTP(w, req)
+	r.endpoint().ServeHTTP(w, req)
 	if err := req.Context().Err(); err != nil {
 		return nil, err
 	}
@@ -50,7 +66,7 @@ func (r *leaseRig) RoundTrip(req *http.Request) (*http.Response, error) {
 
 func (r *leaseRig) request(method, path, body string) string {
 	w := httptest.NewRecorder()
-	r.server.ServeHTTP(w, httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body)))
+	r.endpoint().ServeHTTP(w, httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body)))
 	return fmt.Sprint(w.Code, " ", w.Body)
 }
 
@@ -83,7 +99,7 @@ func (r *leaseRig) start(t *testing.T, network *mem.Network, i int, args ...stri
 	assert.Must(t, err)
 	g.started, err = newValidator(g.set, g.log).validate(t.Context())
 	assert.Must(t, err)
-	g.now = g.started
+	g.now.Store(g.started)
 	g.node = nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) {
 		c.Name, c.Wire = g.set.name, g.started.node.Wire
 	})
@@ -291,7 +307,7 @@ func TestWrongLeaseRequestsAreExplained(t *testing.T) {
 		wantTexts(t, a.request("DELETE", "/api/v1/leases/job?holder=a", "{}"), "400 ", "belongs in the body")
 		wantTexts(t, a.request("POST", "/api/v1/leader/found", `{"names":["a"]}`), "400 ", "names is not known")
 
-		a.server.SetTokens("secret")
+		a.requireToken("secret")
 		for _, route := range []string{"GET /api/v1/leader", "POST /api/v1/leader/found", "POST /api/v1/leases/a", "DELETE /api/v1/leases/a"} {
 			method, path, _ := strings.Cut(route, " ")
 			wantTexts(t, a.request(method, path, `{"holder":"a"}`), "401 ")

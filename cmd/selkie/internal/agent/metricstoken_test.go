@@ -60,7 +60,3 @@ func TestKeysAndProfilesNeedTheSocket(t *testing.T) {
 		assert.Equal(t, "profiles through the socket", answer.Code, http.StatusOK)
 	})
 }
-
-func TestHealthChecksDoNotLearnWhereTheMetricsTokenIs(t *testing.T) {
-	assert.Equal(t, "it is secret", isSecretVariable(variable(metricsTokenFlag)+"=file"), true)
-}

@@ -60,6 +60,14 @@ func (r *registry) checkNotConfigured(key instanceKey) error {
 	return nil
 }
 
+// isRenewal reports whether registering an instance would only extend its time.
+func (r *registry) isRenewal(s selkie.Service) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	old := r.instances[r.keyOf(s)]
+	return old != nil && old.failure == s.Failure && old.labels == s.Labels
+}
+
 // register adds or renews an instance. After an error nothing has changed.
 func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 	r.mu.Lock()

@@ -14,11 +14,15 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/input"
 )
 
 // reloadable are the settings that a running agent can change, besides the content of its files.
-var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "join", "log-level", metricsTokenFlag, "service", "tag"}
+var reloadable = []string{
+	"admin-token-file", ReadableFlag, appTokenFlag, "check", "check-interval", "check-option", "drain-time",
+	"join", "log-level", metricsTokenFlag, readTokenFlag, "service", "tag",
+}
 
 // reload reads all files again, and applies the reloadable settings. After an error everything is
 // as before.
@@ -57,8 +61,8 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 		return client.Reloaded{}, err
 	}
 	v := newValidator(set, g.log)
-	began, running := time.Now(), *g.now
-	running.token, running.metricsToken = g.tokens.get() // The files may have changed since the last reload.
+	began, running := time.Now(), *g.now.Load()
+	running.tokens = g.tokens.get() // The files may have changed since the last reload.
 	v.started = g.started
 	v.running = &running
 	next, err := v.validateAhead(ctx)
@@ -68,14 +72,13 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	if err := v.keepSecrets(next); err != nil {
 		return client.Reloaded{}, err
 	}
-	if err := g.tokens.check(next.token, next.metricsToken); err != nil {
+	if err := g.tokens.check(next.tokens); err != nil {
 		return client.Reloaded{}, err
 	}
 	changed, err := g.apply(next)
 	if err != nil {
 		return client.Reloaded{}, err
 	}
-	g.loadTokens(next, began)
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
 		return slices.Contains(reloadable, name) || (name == "bind" && next.bind == g.started.bind)
 	})
@@ -89,7 +92,8 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	if len(restart) > 0 {
 		lasting.warn("these settings have changed, and take effect only after a restart: %s", strings.Join(restart, ", "))
 	}
-	g.warned.Store(&lasting)
+	g.warned.Store(next.shownWarnings(lasting))
+	g.loadTokens(next, began) // A new reader gets in only once the commands are hidden.
 	for _, warning := range g.keySource.changes() {
 		v.warn(warning)
 	}
@@ -97,7 +101,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 }
 
 // keepSecrets makes next keep the current key file and admin token if the new settings for them
-// need a restart. An HTTP endpoint is never left without a token.
+// need a restart.
 func (v *validator) keepSecrets(next *plan) (err error) {
 	switch used := v.running.keys; {
 	case used == nil:
@@ -113,12 +117,13 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 		}
 	}
 	switch {
-	case v.running.token.Value == "":
-		next.token = input.Token{}
-	case next.token.Value == "" && v.set.tokenFile == "":
-		next.token = v.running.token
-	case next.token.Value == "":
-		next.token, err = v.token()
+	case v.started.admin.Network != "tcp":
+		next.tokens[server.RoleAdmin] = input.Token{}
+	case next.admin.Network == "tcp": // The new settings have all tokens of the endpoint.
+	case v.set.hasTokenFile(server.RoleAdmin):
+		next.tokens[server.RoleAdmin], err = v.token()
+	default:
+		next.tokens[server.RoleAdmin] = v.running.tokens[server.RoleAdmin]
 	}
 	return err
 }
@@ -128,38 +133,43 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 // node is open, because the tags that were set at run time also count toward the size limit. So
 // tags and services are applied first.
 func (g *agent) apply(next *plan) (changed []string, err error) {
-	differs := next.set.differs(g.now.set)
+	now := g.now.Load()
+	differs := next.set.differs(now.set)
 	did := make(map[string]bool)
 	if did["tag"], err = g.tags.configure(next.set.tags); err != nil {
 		return nil, err
 	}
 	if err := g.offer(next); err != nil {
-		_, undo := g.tags.configure(g.now.set.tags)
+		_, undo := g.tags.configure(now.set.tags)
 		return nil, errors.Join(err, undo)
 	}
 	if next.keys != nil {
 		if did["keys"], err = g.keys.reload(next.keys); err != nil {
-			undoOffers := g.offer(g.now)
-			_, undo := g.tags.configure(g.now.set.tags)
+			undoOffers := g.offer(now)
+			_, undo := g.tags.configure(now.set.tags)
 			return nil, errors.Join(err, undoOffers, undo)
 		}
 	}
-	if did["join"] = slices.Contains(differs, "join") || !maps.EqualFunc(next.listed, g.now.listed, slices.Equal); did["join"] {
+	did["join"] = slices.Contains(differs, "join") || !maps.EqualFunc(next.listed, now.listed, slices.Equal)
+	if did["join"] || next.hidesCommands != now.hidesCommands {
 		if err := g.node.SetSeeds(next.node.Seeds, next.node.Sources...); err != nil {
 			return nil, err // The node is closed.
 		}
 	}
-	did["token"] = next.token != g.now.token
-	did[metricsTokenFlag] = next.metricsToken != g.now.metricsToken || slices.Contains(differs, metricsTokenFlag)
+	did["token"] = next.tokens[server.RoleAdmin] != now.tokens[server.RoleAdmin]
+	for _, role := range lesserRoles {
+		flag := tokenFlags[role]
+		did[flag] = next.tokens[role] != now.tokens[role] || slices.Contains(differs, flag)
+	}
 	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "log-level", "service"} {
 		did[name] = slices.Contains(differs, name)
 	}
 	for name, o := range next.offers { // A CA file may have changed.
-		did["check-option"] = did["check-option"] || !o.check.roots.Equal(g.now.offers[name].check.roots)
+		did["check-option"] = did["check-option"] || !o.check.roots.Equal(now.offers[name].check.roots)
 	}
 	g.level.Set(next.set.slogLevel())
 	g.signals.drainFor(next.set.drainTime)
-	g.now = next
+	g.now.Store(next)
 	return slices.DeleteFunc(append([]string{"keys", "token"}, reloadable...), func(name string) bool { return !did[name] }), nil
 }
 

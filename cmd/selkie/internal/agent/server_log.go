@@ -41,9 +41,14 @@ type logReader struct {
 // wrap returns a logger that writes to log and to the tap, through a queue.
 func (t *logTap) wrap(log *slog.Logger) (_ *slog.Logger, lines *logqueue.Queue) {
 	t.readers = make(map[*logReader]struct{})
-	copies := slog.NewJSONHandler(escape.JSON(t), &slog.HandlerOptions{Level: t})
-	t.log, lines = logqueue.Wrap(slog.New(slog.NewMultiHandler(copies, log.Handler())))
+	t.log, lines = logqueue.Wrap(t.beside(log))
 	return t.log, lines
+}
+
+// beside returns a logger that writes to log and to the tap.
+func (t *logTap) beside(log *slog.Logger) *slog.Logger {
+	copies := slog.NewJSONHandler(escape.JSON(t), &slog.HandlerOptions{Level: t})
+	return slog.New(slog.NewMultiHandler(copies, log.Handler()))
 }
 
 // Level returns the lowest level of any reader.

@@ -23,13 +23,16 @@ func (g *agent) checkMember() error {
 	return nil
 }
 
-func (g *agent) postRegister(_ context.Context, req api.RegisterRequest) (any, error) {
+func (g *agent) postRegister(ctx context.Context, req api.RegisterRequest) (any, error) {
 	if err := g.checkMember(); err != nil {
 		return nil, err
 	}
 	addr, err := servicetag.ParseAddr(req.Addr)
 	if err == nil {
 		s := selkie.Service{Name: req.Service, Addr: addr, Failure: servicetag.Cut(req.Failure), Labels: req.Labels}
+		if g.registry.isRenewal(s) {
+			server.OmitChange(ctx)
+		}
 		err = g.registry.register(s, time.Duration(req.TTLSeconds*float64(time.Second)))
 	}
 	if !addr.Addr().IsValid() || addr.Addr().IsUnspecified() {

@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/pflag"
 )
@@ -32,8 +33,9 @@ type settings struct {
 	strictBootstrap                   bool
 	insecure, readable                bool
 	keyFile, dataDir                  string
-	admin, tokenFile                  string
-	metricsTokenFile                  string
+	admin                             string
+	tokenFiles                        [server.NumRoles]string
+	logsChanges                       bool
 	leaveTimeout                      time.Duration
 	timing                            timing
 	services, checks, checkOptions    []string
@@ -46,8 +48,9 @@ type settings struct {
 	config                            string
 	whileInput, isPackaged            bool
 
-	given map[string]string // by flag: name of the setting in its source, such as SELKIE_BIND
-	flags *pflag.FlagSet
+	given    map[string]string // by flag: name of the setting in its source, such as SELKIE_BIND
+	flags    *pflag.FlagSet
+	commands []string // commands has those of handlers and seeds, including overridden ones.
 	warnings
 }
 
@@ -98,8 +101,11 @@ func newSettings() *settings {
 	f.BoolVar(&s.insecure, "insecure", false, "allow unencrypted traffic with other machines")
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart")
 	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http://host:port in addition to the default, a Unix socket named after the port")
-	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for HTTP (default $"+socket.TokenVariable+")")
-	f.StringVar(&s.metricsTokenFile, metricsTokenFlag, "", "file with a second token for HTTP, which can only read /metrics and /discovery")
+	f.StringVar(&s.tokenFiles[server.RoleAdmin], "admin-token-file", "", "file with the token for HTTP that allows everything (default $"+socket.TokenVariable+")")
+	f.StringVar(&s.tokenFiles[server.RoleApp], appTokenFlag, "", "file with a token for HTTP that can read, and change maps, services and leases")
+	f.StringVar(&s.tokenFiles[server.RoleRead], readTokenFlag, "", "file with a token for HTTP that can only read and diagnose")
+	f.StringVar(&s.tokenFiles[server.RoleMetrics], metricsTokenFlag, "", "file with a token for HTTP that can only read /metrics and /discovery")
+	f.BoolVar(&s.logsChanges, "log-changes", false, "log who changes what through the admin API, whatever --log-level is")
 	f.DurationVar(&s.leaveTimeout, "leave-timeout", api.DefaultLeaveTimeout, "time limit for leaving the cluster, which is 12s with --may-vote unless you set it")
 	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for each event, or KIND,KIND:COMMAND for some; repeatable; see 'selkie help event-handlers'")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query'")
@@ -119,6 +125,8 @@ func newSettings() *settings {
 type layer struct {
 	values map[string][]string
 	call   func(flag string) string // returns the name of a setting in this source
+	// queryCommands has all values of a repeated --on-query, of which only the last one counts.
+	queryCommands []string
 	warnings
 }
 
@@ -136,6 +144,7 @@ func (w *warnings) warn(format string, args ...any) {
 // set applies the values of a layer.
 func (s *settings) set(l layer) error {
 	s.warnings = append(s.warnings, l.warnings...)
+	s.commands = append(s.commands, l.commands()...)
 	for _, name := range slices.Sorted(maps.Keys(l.values)) {
 		flag, values := s.flags.Lookup(name), l.values[name]
 		before := flag.Value.String()
@@ -245,7 +254,10 @@ func (s *settings) expandPaths() {
 	}
 }
 
-var pathFlags = []string{"admin-token-file", "config", "data-dir", "key-file", metricsTokenFlag, "tls-ca", "tls-cert", "tls-key"}
+var pathFlags = []string{
+	"admin-token-file", appTokenFlag, "config", "data-dir", "key-file", metricsTokenFlag, readTokenFlag,
+	"tls-ca", "tls-cert", "tls-key",
+}
 
 // givenFlags returns the flags of a command line.
 func givenFlags(f *pflag.FlagSet) layer {
@@ -257,6 +269,7 @@ func givenFlags(f *pflag.FlagSet) layer {
 		}
 		l.values[flag.Name] = valuesOf(flag)
 	})
+	l.queryCommands = cli.GivenValues(f, "on-query")
 	for _, warning := range cli.FlagWarnings(f) {
 		l.warn("%s", warning)
 	}

@@ -10,16 +10,21 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
 // A tokenGuard enforces tokens. It is the server of the admin API.
 type tokenGuard interface {
-	SetTokens(accepted ...string)
-	SetReloadTokens(accepted ...string)
-	SetMetricsTokens(accepted ...string)
+	SetTokens(server.Tokens)
 }
+
+// tokenRoles are the roles that have a token, from the highest to the lowest.
+var tokenRoles = []server.Role{server.RoleAdmin, server.RoleApp, server.RoleRead, server.RoleMetrics}
+
+// roleTokens has the token of each role, which is zero if the role is not in use.
+type roleTokens [server.NumRoles]input.Token
 
 // A tokenSet decides which tokens the admin API accepts. A token comes from the start, a reload or
 // a [tokenWatcher], and takes effect only if it passes the checks in tokenrules.go. An admin token
@@ -32,17 +37,16 @@ type tokenSet struct {
 	guard tokenGuard
 	log   *slog.Logger
 
-	mu             sync.Mutex
-	admin, metrics tokenSlot
-	reloaded       input.Token    // reloaded is the admin token of the start or of the latest reload.
-	previous       input.Token    // previous is the admin token that a watcher has replaced since then.
-	exposed        metricsHistory // These past and current metrics tokens never grant admin access.
-	isClosed       bool
+	mu       sync.Mutex
+	slots    [server.NumRoles]tokenSlot
+	reloaded input.Token // reloaded is the admin token of the start or of the latest reload.
+	previous input.Token // previous is the admin token that a watcher has replaced since then.
+	history  tokenHistory
+	isClosed bool
 }
 
-// A tokenSlot is the state of the admin token or of the metrics token.
+// A tokenSlot is the state of the token of one role.
 type tokenSlot struct {
-	name    string        // name is "admin" or "metrics".
 	path    string        // path is empty without a token file.
 	watcher *tokenWatcher // watcher is nil without a token file.
 
@@ -60,22 +64,23 @@ type tokenSource struct {
 	file  tokenFile
 }
 
+type tokenSources [server.NumRoles]tokenSource
+
 // load puts the tokens of a start or a reload in force, revokes all earlier ones, and watches their
-// files from now on. The tokens were read after began. The admin token is zero for a Unix socket,
-// which needs none.
-func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
+// files from now on. The tokens were read after began.
+func (t *tokenSet) load(sources tokenSources, began time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.admin.name = "admin"
-	t.metrics.name = "metrics"
-	t.admin.follow(admin, began)
-	t.metrics.follow(metrics, began)
+	for _, role := range tokenRoles {
+		t.slots[role].follow(sources[role], began)
+	}
 	t.decide()
-	t.reloaded = admin.token
+	t.reloaded = sources[server.RoleAdmin].token
 	t.previous = input.Token{}
 	t.enforce()
-	t.watch(&t.admin, admin.file)
-	t.watch(&t.metrics, metrics.file)
+	for _, role := range tokenRoles {
+		t.watch(role, sources[role].file)
+	}
 }
 
 // follow records the token that a start or a reload has read after began.
@@ -88,16 +93,17 @@ func (s *tokenSlot) follow(source tokenSource, began time.Time) {
 	s.path = source.file.path
 }
 
-func (t *tokenSet) watch(s *tokenSlot, file tokenFile) {
+func (t *tokenSet) watch(role server.Role, file tokenFile) {
+	s := &t.slots[role]
 	s.stopWatcher()
 	if s.current.Value == "" || file.path == "" || t.isClosed {
 		return
 	}
 	s.watcher = watchToken(file, s.latest, func(from *tokenWatcher, reading tokenReading) {
-		if s == &t.admin && reading.failure == "" {
-			// A token that was written to both files must not have full control until the other
+		if reading.failure == "" {
+			// A token that was written to two files must not have the higher role until the other
 			// file is polled.
-			t.refreshSlot(context.Background(), &t.metrics)
+			t.refreshBelow(context.Background(), role)
 		}
 		t.update(s, from, reading)
 	})
@@ -110,30 +116,32 @@ func (t *tokenSet) update(s *tokenSlot, from *tokenWatcher, reading tokenReading
 	if from != s.watcher {
 		return
 	}
-	admin, metrics := t.admin.current, t.metrics.current
+	before := t.current()
 	s.latest = reading
 	t.decide()
-	if t.admin.current != admin {
-		t.previous = admin
-		t.admin.noteReplacement(t.log)
-	}
-	if t.metrics.current != metrics {
-		t.metrics.noteReplacement(t.log)
+	for _, role := range tokenRoles {
+		slot := &t.slots[role]
+		if slot.current == before[role] {
+			continue
+		}
+		slot.replaced = time.Now()
+		t.log.Info(fmt.Sprintf("the %v token has changed", role), "file", slot.path)
+		if role == server.RoleAdmin {
+			t.previous = before[role]
+		}
 	}
 	t.enforce()
 }
 
-func (s *tokenSlot) noteReplacement(log *slog.Logger) {
-	s.replaced = time.Now()
-	log.Info("the "+s.name+" token has changed", "file", s.path)
-}
-
-// decide makes each file's token the current one if it passes the checks. It always looks at both
-// files, because a change of one can make the other usable.
+// decide makes each file's token the current one if it passes the checks. It always looks at all
+// files, because a change of one can make another usable.
 func (t *tokenSet) decide() {
-	t.admin.adopt(t.exposed.checkAdminToken(t.admin.latest.token), t.log)
-	t.metrics.adopt(checkMetricsToken(t.metrics.latest.token, t.admin.current), t.log)
-	t.exposed.add(t.metrics.current)
+	for _, role := range tokenRoles {
+		s := &t.slots[role]
+		token := s.latest.token
+		s.adopt(cmp.Or(t.history.checkNoRise(token, role), t.current().checkUnshared(token, role)), t.log)
+		t.history.add(s.current, role)
+	}
 }
 
 // adopt makes the latest token the current one, unless reading it has failed or a check has
@@ -158,70 +166,80 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 	s.failure = failure
 }
 
-// enforce passes the tokens to the guard. A token loses its other rights before it becomes the
-// metrics token.
+// enforce passes the tokens to the guard.
 func (t *tokenSet) enforce() {
+	var accepted server.Tokens
+	for role, token := range t.current() {
+		accepted.ByRole[role] = []string{token.Value, token.Also}
+	}
 	// After several changes, the operator has either the token of the last reload or the one just
 	// replaced.
-	var mayReload []string
 	for _, token := range []input.Token{t.reloaded, t.previous} {
-		if !t.exposed.contains(token) {
-			mayReload = append(mayReload, token.Value, token.Also)
+		if t.history.checkNoRise(token, server.RoleAdmin) == nil {
+			accepted.Reload = append(accepted.Reload, token.Value, token.Also)
 		}
 	}
-	t.guard.SetReloadTokens(mayReload...)
-	t.guard.SetTokens(t.admin.current.Value, t.admin.current.Also)
-	t.guard.SetMetricsTokens(t.metrics.current.Value, t.metrics.current.Also)
+	t.guard.SetTokens(accepted)
 }
 
-// check returns an error if load would refuse either token.
-func (t *tokenSet) check(admin, metrics input.Token) error {
+// check returns an error if load would refuse one of the tokens.
+func (t *tokenSet) check(next roleTokens) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return cmp.Or(t.exposed.checkAdminToken(admin), checkMetricsToken(metrics, admin))
+	for _, role := range tokenRoles {
+		if err := cmp.Or(t.history.checkNoRise(next[role], role), next.checkUnshared(next[role], role)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *tokenSet) problems() (all []client.Problem) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range []*tokenSlot{&t.admin, &t.metrics} {
+	for _, role := range tokenRoles {
+		s := &t.slots[role]
 		if s.failure == "" {
 			continue
 		}
-		text := fmt.Sprintf("the %s token file %s is unusable, so the previous token is still in force: %s", s.name, s.path, s.failure)
-		if s == &t.metrics && tokensOverlap(s.latest.token, t.admin.current) {
-			text += "; replace the admin token, because whoever can read this file knows it"
+		text := fmt.Sprintf("the %v token file %s is unusable, so the previous token is still in force: %s", role, s.path, s.failure)
+		if higher, ok := t.current().higherRoleOf(s.latest.token, role); ok {
+			text += fmt.Sprintf("; replace the %v token, because whoever can read this file knows it", higher)
 		}
 		all = append(all, client.Problem{Kind: api.ProblemToken, Since: wallclock.Of(s.since), Text: text})
 	}
 	return all
 }
 
-func (t *tokenSet) get() (admin, metrics input.Token) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.admin.current, t.metrics.current
+// current returns the tokens in force. The mutex is held.
+func (t *tokenSet) current() (tokens roleTokens) {
+	for _, role := range tokenRoles {
+		tokens[role] = t.slots[role].current
+	}
+	return tokens
 }
 
-func (t *tokenSet) filePath() string {
+func (t *tokenSet) get() roleTokens {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.admin.path
+	return t.current()
 }
 
 // refresh returns when the tokens that are now in the files are in force, or after a limited time.
-func (t *tokenSet) refresh(ctx context.Context) {
-	t.refreshSlot(ctx, &t.admin)
-	t.refreshSlot(ctx, &t.metrics)
-}
+func (t *tokenSet) refresh(ctx context.Context) { t.refreshBelow(ctx, server.NumRoles) }
 
-func (t *tokenSet) refreshSlot(ctx context.Context, s *tokenSlot) {
+// refreshBelow is refresh for the roles below one. It reads their files side by side, so that the
+// delays do not add up.
+func (t *tokenSet) refreshBelow(ctx context.Context, limit server.Role) {
+	var reads sync.WaitGroup
 	t.mu.Lock()
-	watcher := s.watcher
-	t.mu.Unlock()
-	if watcher != nil {
-		watcher.refresh(ctx)
+	for role := range limit {
+		if watcher := t.slots[role].watcher; watcher != nil {
+			reads.Go(func() { watcher.refresh(ctx) })
+		}
 	}
+	t.mu.Unlock()
+	reads.Wait()
 }
 
 // close stops watching the files. The tokens stay in force.
@@ -229,8 +247,9 @@ func (t *tokenSet) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.isClosed = true
-	t.admin.stopWatcher()
-	t.metrics.stopWatcher()
+	for _, role := range tokenRoles {
+		t.slots[role].stopWatcher()
+	}
 }
 
 func (s *tokenSlot) stopWatcher() {

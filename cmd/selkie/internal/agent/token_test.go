@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -52,7 +53,8 @@ func (r *tokenRig) start() {
 	r.must(err)
 	g.started, err = newValidator(g.set, g.log).validate(r.t.Context())
 	r.must(err)
-	g.now, g.node = g.started, nodetest.Start(r.t, mem.NewNetwork(), "10.0.0.1:1")
+	g.now.Store(g.started)
+	g.node = nodetest.Start(r.t, mem.NewNetwork(), "10.0.0.1:1")
 	g.announcer = newAnnouncer(nil, g.log)
 	g.tags, g.services = newTagStore(nil, g.node), newServiceSet(g.announcer, g.log)
 	g.startAPI(false, ampleFiles)
@@ -126,8 +128,8 @@ func (r *tokenRig) wantWarnings(count int) {
 
 // beforeEachRead makes the agent call a function before it reads the token file.
 func (r *tokenRig) beforeEachRead(before func()) {
-	file := newTokenFile(r.set)
-	r.tokens.load(tokenSource{r.now.token, hooked(file, before)}, tokenSource{}, time.Now())
+	file := newTokenFile(r.set, server.RoleAdmin)
+	r.tokens.load(tokenSources{server.RoleAdmin: {r.tokens.get()[server.RoleAdmin], hooked(file, before)}}, time.Now())
 }
 
 // hooked returns a file that calls a function before each read.
@@ -324,7 +326,7 @@ func TestSlowReloadDoesNotBringAnOutdatedTokenBack(t *testing.T) {
 	withTokenRig(t, func(_ *testing.T, r *tokenRig) {
 		began := time.Now()
 		r.change("second")
-		r.tokens.load(tokenSource{input.Token{Value: "first"}, newTokenFile(r.set)}, tokenSource{}, began)
+		r.tokens.load(tokenSources{server.RoleAdmin: {input.Token{Value: "first"}, newTokenFile(r.set, server.RoleAdmin)}}, began)
 		r.wantOnly("second", "first")
 		r.wantReload("first", http.StatusOK, "changed")
 	})

@@ -42,10 +42,10 @@ func TestRevokedTokenDoesNotGetTheLeaseThatItWaitedFor(t *testing.T) {
 		a, b := rigs[0], rigs[1]
 		awaitGrants(t, b)
 		assert.Must(t, acquire(t, b, "job", "first", 0))
-		a.server.SetTokens("old")
+		a.requireToken("old")
 		waiting := begin(t, a.server, "old", "POST /api/v1/leases/job", `{"holder":"thief","wait":true,"timeout_seconds":60}`)
 		time.Sleep(time.Second)
-		a.server.SetTokens("new")
+		a.requireToken("new")
 		wantRefusedAtOnce(t, "the request for the lease", waiting)
 		assert.Must(t, b.api.ReleaseLease(t.Context(), "job", "first"))
 		time.Sleep(time.Second)
@@ -59,9 +59,9 @@ func TestLeaseWhoseRequestWasRevokedOnItsWayExpires(t *testing.T) {
 		b, d := rigs[1], rigs[3]
 		awaitGrants(t, b)
 		assert.Must(t, acquire(t, b, "job", "holder", 0))
-		d.server.SetTokens("old")
+		d.requireToken("old")
 		renewal := begin(t, d.server, "old", "POST /api/v1/leases/job", `{"holder":"holder"}`)
-		d.server.SetTokens("new")
+		d.requireToken("new")
 		wantRefusedAtOnce(t, "the renewal", renewal)
 		time.Sleep(7 * time.Second)
 		wantStatus(t, acquire(t, b, "job", "other", 0), http.StatusConflict, "")
@@ -79,9 +79,9 @@ func TestRevokingATokenEndsRequestsThatWaitForOtherMembers(t *testing.T) {
 	} {
 		withLeaseRigs(t, "ab", "", func(t *testing.T, rigs []*leaseRig) {
 			a := rigs[0]
-			a.server.SetTokens("old")
+			a.requireToken("old")
 			waiting := begin(t, a.server, "old", route, strings.ReplaceAll(body, "PEER", rigs[1].node.Self().Addr().String()))
-			a.server.SetTokens("new")
+			a.requireToken("new")
 			wantRefusedAtOnce(t, route, waiting)
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/input"
 )
@@ -140,18 +141,21 @@ func TestAdminTokenCanChangeWhileTheMetricsFileIsUnusable(t *testing.T) {
 func TestAdminTokenCanChangeWhileTheDiskOfTheMetricsFileHangs(t *testing.T) {
 	withBothTokens(t, func(t *testing.T, r *tokenRig, metricsPath string) {
 		hung := hooked(tokenFileAt("", metricsPath, false), func() { <-t.Context().Done() })
-		r.tokens.load(tokenSource{r.now.token, newTokenFile(r.set)}, tokenSource{r.now.metricsToken, hung}, time.Now())
+		r.tokens.load(tokenSources{
+			server.RoleAdmin:   {r.tokens.get()[server.RoleAdmin], newTokenFile(r.set, server.RoleAdmin)},
+			server.RoleMetrics: {r.tokens.get()[server.RoleMetrics], hung},
+		}, time.Now())
 		r.change("second")
 		r.wantOnly("second", "first")
 	})
 }
 
 func TestOnlyTheLatestMetricsTokensAreRemembered(t *testing.T) {
-	var history metricsHistory
-	for i := range maxMetricsHistory + 1 {
-		history.add(input.Token{Value: fmt.Sprint(i)})
-		history.add(input.Token{Value: fmt.Sprint(i)})
+	var history tokenHistory
+	for i := range maxTokenHistory + 1 {
+		history.add(input.Token{Value: fmt.Sprint(i)}, server.RoleMetrics)
+		history.add(input.Token{Value: fmt.Sprint(i)}, server.RoleMetrics)
 	}
-	assert.Equal(t, "the oldest", history.contains(input.Token{Value: "0"}), false)
-	assert.Equal(t, "the second oldest", history.contains(input.Token{Value: "1"}), true)
+	assert.Equal(t, "the oldest", history.checkNoRise(input.Token{Value: "0"}, server.RoleAdmin) != nil, false)
+	assert.Equal(t, "the second oldest", history.checkNoRise(input.Token{Value: "1"}, server.RoleAdmin) != nil, true)
 }

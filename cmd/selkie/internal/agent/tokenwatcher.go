@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/input"
 )
@@ -29,8 +30,8 @@ type tokenFile struct {
 	read func() (input.Token, error) // read may block for as long as the disk does.
 }
 
-func newTokenFile(s *settings) tokenFile {
-	return tokenFileAt("--admin-token-file", s.tokenFile, s.readable)
+func newTokenFile(s *settings, role server.Role) tokenFile {
+	return tokenFileAt("--"+tokenFlags[role], s.tokenFiles[role], s.readable)
 }
 
 func tokenFileAt(flag, path string, readable bool) tokenFile {

@@ -38,10 +38,11 @@ type plan struct {
 	drainedServices  map[string]string // drainedServices has the reasons of the saved drains, and is nil at a reload.
 	group            leader.Config     // group lacks its logger.
 
-	admin        socket.Endpoint // admin is zero for a socket in the default directory.
-	socketName   string          // socketName is empty if the default socket is named after the node's port.
-	token        input.Token     // token is zero for a Unix socket.
-	metricsToken input.Token     // metricsToken is zero without --metrics-token-file.
+	admin      socket.Endpoint // admin is zero for a socket in the default directory.
+	socketName string          // socketName is empty if the default socket is named after the node's port.
+	tokens     roleTokens      // The admin token is zero for a Unix socket.
+
+	hidesCommands bool // The API shows only the programs of commands.
 
 	keys   *keyFile            // keys is nil without --key-file.
 	listed map[string][]string // listed has the seeds in the files of --join, by path.
@@ -93,11 +94,12 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	p := &plan{set: s, node: selkie.Config{
 		Advertise: input.Trim(s.advertise), Wire: s.wire.Wire(), Name: s.name, Tags: s.tags, DataDir: s.dataDir,
 	}}
+	p.hidesCommands = v.hidesCommands()
 	if !p.node.Wire.Foreign() {
 		p.node.Cluster = s.cluster
 	}
 	steps := []func(context.Context, *plan) error{
-		v.addresses, v.protocol, v.seeds, v.warnOfLoopback, v.leases, v.services, v.dns, v.admin, v.metricsToken, v.hooks,
+		v.addresses, v.protocol, v.seeds, v.warnOfLoopback, v.leases, v.services, v.dns, v.admin, v.lesserTokens, v.hooks,
 		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse, v.warnOfIdleSettings,
 	}
 	for _, step := range steps {
@@ -206,6 +208,11 @@ func (v *validator) seeds(ctx context.Context, p *plan) error {
 	}
 	p.node.Seeds = j.seeds
 	p.node.Sources = j.sources
+	if p.hidesCommands {
+		for i, source := range j.sources {
+			p.node.Sources[i] = withoutCommand(source, v.log)
+		}
+	}
 	p.listed = make(map[string][]string)
 	p.node.StrictBootstrap = v.set.strictBootstrap
 	if v.set.strictBootstrap && len(v.set.join) == 0 {

@@ -89,3 +89,11 @@ func TagWarnings(setting string, tags []string) (warnings []string) {
 	}
 	return warnings
 }
+
+// GivenValues returns all recorded values of a flag that takes one value.
+func GivenValues(flags *pflag.FlagSet, name string) []string {
+	if v, ok := flags.Lookup(name).Value.(*recordedValue); ok {
+		return v.given
+	}
+	return nil
+}

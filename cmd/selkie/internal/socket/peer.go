@@ -2,7 +2,9 @@ package socket
 
 import (
 	"errors"
+	"fmt"
 	"net"
+	"net/http"
 	"os"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
@@ -26,4 +28,22 @@ func PeerUser(conn *net.UnixConn) (uid int, err error) {
 		return 0, err
 	}
 	return safefile.Owner(info), nil
+}
+
+// Caller returns the address of a request's client, or its user ID if it has used a Unix socket of
+// [Serve].
+func Caller(r *http.Request) string {
+	c, ok := r.Context().Value(connectionKey{}).(*connection)
+	if !ok {
+		return r.RemoteAddr
+	}
+	unix, ok := c.Conn.(*net.UnixConn)
+	if !ok {
+		return r.RemoteAddr
+	}
+	uid, err := PeerUser(unix)
+	if err != nil {
+		return "socket"
+	}
+	return fmt.Sprint("uid:", uid)
 }

@@ -1,0 +1,70 @@
+package agent
+
+import (
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
+)
+
+func TestOnlyTheProgramOfACommandIsShown(t *testing.T) {
+	for command, want := range map[string]string{
+		" ./seeds.sh ":              "./seeds.sh",
+		"curl\t-u me:secret":        "curl ...",
+		`PASSWORD="a secret" ./run`: "...",
+		"https://example/secret":    "...",
+		"cat<<<secret":              "...",
+	} {
+		assert.Equal(t, command, programOf(command), want)
+	}
+}
+
+func TestReaderThatComesByAReloadSeesNoCommand(t *testing.T) {
+	long.Only(t)
+	t.Setenv("SELKIE_ON_EVENT", `"overridden PRIVATE"`)
+	withTokenRig(t, func(t *testing.T, r *tokenRig) {
+		flags := Flags()
+		r.must(flags.Parse([]string{
+			"--config", r.configPath, "--admin", "http://127.0.0.1:0", "--join", "exec=echo PRIVATE >&2 && exit 1",
+			"--on-event", "up:./missing PRIVATE", "--on-query", "ignored PRIVATE", "--on-query", "used PRIVATE",
+		}))
+		r.flags = givenFlags(flags)
+		r.configureRoles("", server.RoleAdmin, server.RoleMetrics)
+		time.Sleep(40 * time.Second)
+		leaks := func(token string) (routes []string) {
+			for _, pattern := range r.server.Patterns() {
+				if strings.HasPrefix(pattern, "GET ") && strings.Contains(r.requestInVain(pattern, token).Body.String(), "PRIVATE") {
+					routes = append(routes, pattern)
+				}
+			}
+			return routes
+		}
+		assert.Equal(t, "the admin sees the command at first", slices.Contains(leaks("admin"), "GET /discovery/traefik"), true)
+		assert.Equal(t, "routes that show it to the metrics token", leaks("metrics"), nil)
+
+		r.configureRoles("", tokenRoles...)
+		assert.Equal(t, "it is in the problems", strings.Contains(r.request(http.MethodGet, "/api/v1/problems", "read").Body.String(), "PRIVATE"), false)
+		assert.Equal(t, "routes that show it at once", leaks("read"), nil)
+		r.write(r.configPath, `service = ["PRIVATE"]`)
+		r.wantReload("admin", http.StatusUnprocessableEntity, "PRIVATE")
+		time.Sleep(20 * time.Second)
+		assert.Equal(t, "routes that show it later", leaks("app"), nil)
+		r.wantLogged(`msg="seed command failed" command="echo PRIVATE`, 1)
+	})
+}
+
+func TestFailureOfAPrivateHandlerNamesOnlyItsProgram(t *testing.T) {
+	h := newHook("exit 3", slog.New(slog.DiscardHandler), noEnv)
+	h.serve(t.Context(), server.Event{Kind: "up"})
+	h.drops(time.Now())
+	h.isPrivate = func() bool { return true }
+	assert.Equal(t, "the warning", h.latestFailure(), `the event handler "exit ..." failed for its latest event, up: exit status 3`)
+	problem, _ := h.problem(time.Now())
+	assert.Equal(t, problem.Text, strings.HasSuffix(problem.Text, ": exit ..."), true)
+}
