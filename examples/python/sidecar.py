@@ -2,41 +2,75 @@
 """A program beside a selkie agent, written with the standard library alone.
 
     python3 sidecar.py /run/selkie/7946.sock web 8080 settings
+    python3 sidecar.py https://10.0.0.5:7947 web 8080 settings --token-file app-token --ca-file api-ca.pem
 
 This registers port 8080 as an instance of the service "web". It mirrors the members, the endpoints
 of "web" and the map "settings", and prints a mirror as a line of JSON whenever that changes.
 While the agent restarts or has not joined its cluster, each mirror keeps its last state.
 """
 
+import argparse
 import contextlib
 import http.client
 import json
+import pathlib
 import signal
 import socket
+import ssl
 import sys
 import threading
 import time
 import urllib.parse
 
-if len(sys.argv) != 5:
-    sys.exit("usage: sidecar.py SOCKET SERVICE PORT MAP")
-SOCKET, SERVICE, PORT, MAP = sys.argv[1:]
+parser = argparse.ArgumentParser()
+parser.add_argument("agent", help="the path of the agent's socket, or its http:// or https:// URL")
+parser.add_argument("service")
+parser.add_argument("port")
+parser.add_argument("map")
+parser.add_argument("--token-file", type=pathlib.Path, help="the file with the app token, which a URL needs")
+parser.add_argument("--ca-file", help="the CA of an https:// URL, in place of the system's")
+ARGS = parser.parse_args()
+SERVICE, PORT, MAP = ARGS.service, ARGS.port, ARGS.map
+URL = urllib.parse.urlsplit(ARGS.agent)
+if URL.scheme in ("http", "https") and not ARGS.token_file:
+    parser.error("a URL needs --token-file")
+if ARGS.ca_file and URL.scheme != "https":
+    parser.error("--ca-file needs an https:// URL")
+TLS = ssl.create_default_context(cafile=ARGS.ca_file) if URL.scheme == "https" else None
 
 FAILURES = (OSError, http.client.HTTPException, ValueError)  # A line that breaks off is a ValueError.
 printing = threading.Lock()
 
 
-class Agent(http.client.HTTPConnection):
+class UnixConnection(http.client.HTTPConnection):
     def connect(self):
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.settimeout(self.timeout)
-        self.sock.connect(SOCKET)
+        self.sock.connect(ARGS.agent)
+
+
+def connection(timeout):
+    if URL.scheme == "https":
+        return http.client.HTTPSConnection(URL.netloc, timeout=timeout, context=TLS)
+    if URL.scheme == "http":
+        return http.client.HTTPConnection(URL.netloc, timeout=timeout)
+    return UnixConnection("agent", timeout=timeout)
+
+
+def headers():
+    """Reads the token for each request, so that it can change while the program runs."""
+    if not ARGS.token_file:
+        return {}
+    for line in map(str.strip, ARGS.token_file.read_text().splitlines()):
+        if line and not line.startswith("#"):
+            return {"Authorization": "Bearer " + line}
+    raise ValueError(f"{ARGS.token_file} has no token")
 
 
 @contextlib.contextmanager
 def request(method, route, body, timeout):
-    with contextlib.closing(Agent("agent", timeout=timeout)) as agent:
-        agent.request(method, "/api/v1/" + route, body)
+    with contextlib.closing(connection(timeout)) as agent:
+        agent.request(method, "/api/v1/" + route, body, headers())
         with agent.getresponse() as response:
             if response.status != 200:
                 raise OSError(f"{response.status} {response.read().decode().strip()}")

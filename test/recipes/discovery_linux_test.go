@@ -35,9 +35,9 @@ func newDiscoverySite(t *testing.T) (*site, []backend) {
 func newIdleDiscoverySite(t *testing.T, servers int, replace ...string) *site {
 	replace = append(replace, "METRICS_TOKEN", discoveryToken, "refresh_interval: 5s", "refresh_interval: 1s",
 		"--service web=8080 ", `--tag zone=a"{{.}} --service live.web=8080 `,
-		"/var/lib/selkie --dns", "/var/lib/selkie --admin "+adminURL(t)+" --admin-token-file /admin-token --metrics-token-file /metrics-token --dns")
+		"/var/lib/selkie --dns", "/var/lib/selkie --admin "+adminURL(t)+" --read-token-file /read-token --metrics-token-file /metrics-token --dns")
 	s := newIdleSite(t, servers, replace...)
-	for path, token := range map[string]string{"/admin-token": "admin" + discoveryToken, "/metrics-token": discoveryToken} {
+	for path, token := range map[string]string{"/read-token": "read" + discoveryToken, "/metrics-token": discoveryToken} {
 		s.balancer.write(path, token, 0o600)
 		s.balancer.give(path, 0o600)
 	}
@@ -127,7 +127,7 @@ func TestBalancersNginxFollowsARenderedUpstream(t *testing.T) {
 			include upstream.conf; server { listen 8001; location / { proxy_pass http://web; } }
 		}`, 0o644)
 	self := builtCommand(t)
-	script := exec.Command("bash", "-c", `selkie() { (exec -a selkie "$0" "$@" --admin `+adminURL(t)+` --admin-token-file admin-token); }
+	script := exec.Command("bash", "-c", `selkie() { (exec -a selkie "$0" "$@" --admin `+adminURL(t)+` --admin-token-file read-token); }
 		nginx() { command nginx -e stderr -p "$PWD" -c nginx.conf "$@"; }
 		`+strings.ReplaceAll(s.recipe("selkie services web --watch"), "/etc/nginx/conf.d/", ""), self)
 	script.Dir, script.SysProcAttr = m.root, &syscall.SysProcAttr{Setpgid: true}

@@ -16,7 +16,6 @@ func TestPrometheusScrapesAgentsAsTheManualSays(t *testing.T) {
 	monitor.run("selkie", "keygen", "/key")
 	for _, m := range all[1:] {
 		m.write("/etc/selkie/key", mustRead(t, monitor.outside("/key")), 0o600)
-		m.write("/admin-token", "full-secret\n", 0o600)
 		m.write("/metrics-token", "metrics-secret\n", 0o600)
 		line := strings.NewReplacer("10.0.0.5", m.ip.String(), "web-1", m.name).Replace(part(t, page, `^(selkie agent .*)`))
 		m.startAgent(strings.Fields(line)...)

@@ -147,10 +147,9 @@ func TestPrometheusAlertsOnlyWhenTheLiveLabelHasNoEndpoint(t *testing.T) {
 	all := newMachines(t, "monitor 10.0.0.5", "web 10.0.0.6", "canary 10.0.0.7")
 	monitor, web, canary := all[0], all[1], all[2]
 	start := func(m *machine, services string) *daemon {
-		m.write("/admin-token", "admin"+discoveryToken, 0o600)
 		m.write("/metrics-token", discoveryToken, 0o600)
 		return m.startAgent(strings.Fields(fmt.Sprintf("selkie agent --name %s --bind %v --join 10.0.0.5 --insecure "+
-			"--admin http://%[2]v:7947 --admin-token-file admin-token --metrics-token-file metrics-token %s", m.name, m.ip, services))...)
+			"--admin http://%[2]v:7947 --metrics-token-file metrics-token %s", m.name, m.ip, services))...)
 	}
 	blue, green := web.startWebServer(netip.Addr{}, 8080), web.startWebServer(netip.Addr{}, 8081)
 	start(monitor, "--service web=8080") // The service as a whole always has an endpoint.

@@ -32,4 +32,15 @@
       capabilities:
         drop: [ALL]
     volumeMounts:
-    - {name: secrets, mountPath: /etc/selkie, readOnly: true}
+    - {name: job-token, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
+
+# The job gets no key. It gets the admin token, unless lead-app-token.yaml replaces that.
+- op: add
+  path: /spec/template/spec/volumes/-
+  value:
+    name: job-token
+    secret:
+      secretName: selkie
+      defaultMode: 0440
+      items:
+      - {key: token, path: token}

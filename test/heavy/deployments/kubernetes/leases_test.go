@@ -65,7 +65,7 @@ func TestJobUnderALeaseIsHandedOverAtOnce(t *testing.T) {
 	forEach(t, []workload{statefulSet, tlsSet}, func(t *testing.T, n *namespace) {
 		sink, lines := collectLines(t)
 		n.provideVolumes()
-		n.Follow(addVolume, addJob)
+		n.Follow(addVolume, createAppSecret, addJob)
 		n.provideJob(recipe.Job(sink))
 		n.rollOut()
 		runs := recipe.AwaitRuns(t, 1, lines)

@@ -36,6 +36,7 @@ func newContainer(t *testing.T) container {
 		}
 		c.run(`systemctl stop 'report*' 'rival*' 'selkie*'
 			rm -rf /etc/selkie /var/lib/{selkie*,dpkg} /srv/selkie /{etc,usr/lib}/systemd/system/{,*.wants/}{selkie,report,rival}*
+			if id report; then userdel --remove report; fi
 			systemctl daemon-reload
 			systemctl reset-failed`)
 		c.shell.Run(`install "$SANDBOX"/image/usr/bin/selkie "$SANDBOX"/root/usr/bin`)

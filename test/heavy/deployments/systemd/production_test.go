@@ -152,6 +152,8 @@ func newProductionSite(t *testing.T) site {
 func TestProductionPage(t *testing.T) {
 	s := newProductionSite(t)
 
+	wantConfinedJob(t, func(script string) string { return s.run("web-1", script) })
+
 	t.Log("a backup undoes a mistake")
 	s.run("web-2", "selkie map set settings rate 100")
 	s.follow("web-2", backupStep.Block(0))
