@@ -32,7 +32,7 @@ var rooms = []room{
 	{path: "mlwire"},
 	{path: "memberlist", ours: []string{"swim", "mlwire", "transport/udp", "transport/stream"}, others: true},
 	{path: "transport", ours: []string{"internal/nokey", "internal/siphash"}},
-	{path: "transport/tcp", ours: []string{"transport", "internal/concern", "internal/tcplink"}},
+	{path: "transport/tcp", ours: []string{"transport", "internal/concern", "internal/pemfile", "internal/tcplink"}},
 	{path: "sim", ours: []string{"swim", "foca", "transport/sealed", "internal/heap", "internal/replica"}, noWorld: true},
 	{path: "internal"},
 	{path: "internal/node", ours: []string{"swim", "foca", "transport", "internal"}}, // and see parts

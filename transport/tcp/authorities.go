@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/pemfile"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
 // authorities are the usable content of a CA file, and the revocations that the file has lost. They
 // never change.
 type authorities struct {
-	from  *pemFile
+	from  *pemfile.File
 	own   tls.Certificate // our chain without its key; it is a part of known
 	cas   []*x509.Certificate
 	known hierarchy
@@ -35,8 +36,8 @@ const maxKeptCRLs = 64
 // readAuthorities returns the CAs and CRLs of a file. The revocations of the earlier authorities
 // stay in force until a later list of the same CA replaces them, so that an empty, damaged or
 // outdated download readmits nobody.
-func readAuthorities(f *pemFile, own tls.Certificate, earlier authorities) (authorities, error) {
-	cas, warnings, err := f.certificates()
+func readAuthorities(f *pemfile.File, own tls.Certificate, earlier authorities) (authorities, error) {
+	cas, warnings, err := f.Certificates()
 	if err != nil {
 		return authorities{}, err
 	}
@@ -47,13 +48,13 @@ func readAuthorities(f *pemFile, own tls.Certificate, earlier authorities) (auth
 			signers = append(signers, l.signer) // it may have been in our previous chain
 		}
 	}
-	for i, block := range f.blocks {
-		if block.Type != crlBlock {
+	for i, block := range f.Blocks {
+		if block.Type != pemfile.CRLBlock {
 			continue
 		}
 		list, err := parseCRL(block.Bytes, signers)
 		if err != nil {
-			a.warnings = append(a.warnings, f.ignoring(i, err))
+			a.warnings = append(a.warnings, f.Ignoring(i, err))
 			continue
 		}
 		a.crls = append(a.crls, list)
@@ -96,7 +97,7 @@ func (a *authorities) findRevokedCAs() {
 		a.revokedCAs[string(ca.Raw)] = err
 		if top := a.known.missingLink(ca, a.crls); err == nil && top != nil {
 			a.gaps = append(a.gaps, concern.MissingIssuer.With(fmt.Sprintf("%s: a CRL cannot revoke %.80q, which has issued the CA %.80q, because its certificate is missing",
-				a.from.path, top.Issuer.String(), top.Subject.String())))
+				a.from.Path, top.Issuer.String(), top.Subject.String())))
 		}
 	}
 }
@@ -121,7 +122,7 @@ func (a authorities) check(chain []*x509.Certificate) error {
 func (a authorities) lostCRLs() (warnings []concern.Concern) {
 	for _, l := range a.kept {
 		warnings = append(warnings, concern.LostCRL.With(fmt.Sprintf("%s has lost the CRL that %.80q issued at %s, and has no later one: its revocations stay in force only until this member restarts",
-			a.from.path, l.issuer, stamp(l.thisUpdate))))
+			a.from.Path, l.issuer, stamp(l.thisUpdate))))
 	}
 	return warnings
 }
@@ -131,7 +132,7 @@ func (a authorities) lostCRLs() (warnings []concern.Concern) {
 func (a authorities) doubtfulCRLs() []concern.Concern {
 	warnings := slices.Clone(a.gaps)
 	for _, l := range a.crls[:len(a.crls)-len(a.kept)] {
-		name := fmt.Sprintf("%s: the CRL of %.80q", a.from.path, l.issuer)
+		name := fmt.Sprintf("%s: the CRL of %.80q", a.from.Path, l.issuer)
 		switch {
 		case l.signer == nil:
 			warnings = append(warnings, concern.UnsignedCRL.With(name+" is not signed by a CA in that file, so it may have no effect"))

@@ -21,6 +21,7 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/pemfile"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -205,8 +206,8 @@ func FuzzPEMFiles(f *testing.F) {
 	list, _ := pem.Decode(ca.Revoke(own))
 	f.Add(slices.Concat(own.PEM(), own.KeyPEM(), ca.PEM()), list.Bytes)
 	f.Fuzz(func(t *testing.T, text, der []byte) {
-		file := parsePEM("file", append(block(crlBlock, der), text...))
-		pair, _, _ := keyPair(file, file)
+		file := pemfile.Parse("file", append(block(pemfile.CRLBlock, der), text...))
+		pair, _, _ := pemfile.KeyPair(file, file)
 		trusted, _ := readAuthorities(file, pair, authorities{})
 		trusted.doubtfulCRLs()
 		if err := checkLists(trusted.crls, ca.Certificate, ca.Certificate); err != nil {

@@ -133,12 +133,6 @@ func describeAuthority(e x509.UnknownAuthorityError) concern.Concern {
 	}
 }
 
-// isExpiring reports whether a certificate is overdue for renewal. Some issuers renew only when a
-// tenth of the lifetime is left.
-func isExpiring(c *x509.Certificate, now time.Time) bool {
-	return c.NotAfter.Sub(now) < min(max(c.NotAfter.Sub(c.NotBefore)/20, 15*time.Second), 14*24*time.Hour)
-}
-
 // expiring continues "has a certificate".
 func expiring(limit *x509.Certificate) concern.Concern {
 	if limit.IsCA {

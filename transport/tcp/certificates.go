@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/pemfile"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -212,7 +213,7 @@ func (c *certificates) report(to *tcplink.Status) {
 	c.mu.Lock()
 	s, invalid := c.latest, c.invalid
 	c.mu.Unlock()
-	to.Expiry, to.IsOverdue = s.limit.NotAfter, isExpiring(s.limit, s.now())
+	to.Expiry, to.IsOverdue = s.limit.NotAfter, pemfile.IsExpiring(s.limit, s.now())
 	var concerns []concern.Concern
 	switch {
 	case s.unusable != nil:

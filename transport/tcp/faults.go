@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/pemfile"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -76,7 +77,7 @@ func (f *faults) noteDoubtful(conns []*packets) {
 	var concerns, irregular []concern.Concern
 	for _, p := range conns {
 		pass := p.pass.Load()
-		if c, now := pass.limit, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && isExpiring(c, now) {
+		if c, now := pass.limit, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && pemfile.IsExpiring(c, now) {
 			concerns = append(concerns, prefixed(p.peer.String()+" has a certificate ", expiring(c)))
 		}
 		if text := irregularity(pass.theirs, pass.by.cfg.ServerName); text != "" && p.peer != p.self {

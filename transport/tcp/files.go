@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/pemfile"
 )
 
 // Files returns a [Config.TLS] from PEM files: our certificate with its chain, its key, and the CAs
@@ -73,12 +74,12 @@ type files struct {
 	checked      time.Time
 	failingSince time.Time // zero while all files are in use
 
-	ca        *pemFile
+	ca        *pemfile.File
 	caChanged time.Time
 	trusted   authorities
 	pool      *x509.CertPool // of trusted, which must not refer to it because it is a part of the annex
 
-	cert, key    *pemFile
+	cert, key    *pemfile.File
 	pair         tls.Certificate // the latest that could be read
 	pairWarnings []string
 	pairErr      error
@@ -116,11 +117,11 @@ func (f *files) read() error {
 }
 
 func (f *files) readPair() error {
-	cert, key := readPEM(f.paths[0], f.cert), readPEM(f.paths[1], f.key)
+	cert, key := pemfile.Read(f.paths[0], f.cert), pemfile.Read(f.paths[1], f.key)
 	if cert != f.cert || key != f.key {
-		pair, warnings, err := keyPair(cert, key)
+		pair, warnings, err := pemfile.KeyPair(cert, key)
 		if f.cert, f.key, f.pairErr = cert, key, err; err == nil {
-			f.pair, f.pairWarnings = pair, slices.Concat(warnings, cert.strayBlocks(true, cert.path == f.paths[2]))
+			f.pair, f.pairWarnings = pair, slices.Concat(warnings, cert.StrayBlocks(true, cert.Path == f.paths[2]))
 		}
 	}
 	return f.pairErr
@@ -129,7 +130,7 @@ func (f *files) readPair() error {
 // readCAs takes the CAs from their file. A file with a damaged block may be half written. If it
 // stays that way and still has our own CA, the rest of it is used, because it may remove another.
 func (f *files) readCAs() error {
-	ca := readPEM(f.paths[2], f.ca)
+	ca := pemfile.Read(f.paths[2], f.ca)
 	if ca != f.ca {
 		f.ca = ca
 		f.caChanged = time.Now()
@@ -137,8 +138,8 @@ func (f *files) readCAs() error {
 	switch {
 	case ca == f.trusted.from && isSameChain(f.pair, f.trusted.own):
 		return nil
-	case ca.err != nil && (f.current == nil || time.Since(f.caChanged) < replacing):
-		return ca.err
+	case ca.Err != nil && (f.current == nil || time.Since(f.caChanged) < replacing):
+		return ca.Err
 	}
 	next, err := readAuthorities(ca, f.pair, f.trusted)
 	if err != nil {
@@ -146,10 +147,10 @@ func (f *files) readCAs() error {
 	}
 	pool := poolOf(next.cas)
 	lacksCAOf := func(pair tls.Certificate) bool { return causeOf(refusalOf(f.with(pair, pool))) == unknownCA }
-	if ca.err != nil && lacksCAOf(f.pair) && lacksCAOf(f.current.Certificates[0]) {
-		return ca.err
+	if ca.Err != nil && lacksCAOf(f.pair) && lacksCAOf(f.current.Certificates[0]) {
+		return ca.Err
 	}
-	next.warnings = append(next.warnings, ca.strayBlocks(ca.path == f.paths[1], true)...)
+	next.warnings = append(next.warnings, ca.StrayBlocks(ca.Path == f.paths[1], true)...)
 	annex{next, f.problems}.attachTo(pool)
 	f.trusted = next
 	f.pool = pool

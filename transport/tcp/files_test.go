@@ -17,6 +17,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/pemfile"
 )
 
 func block(kind string, der []byte) []byte {
@@ -82,7 +83,7 @@ func TestBadFilesAreNamed(t *testing.T) {
 		"ca has no certificate":       {own.PEM(), own.KeyPEM(), nil},
 		"ca: block 2 is damaged":      {own.PEM(), own.KeyPEM(), append(ca.PEM(), ca.PEM()[:100]...)},
 		"ca: block 1: x509":           {own.PEM(), own.KeyPEM(), block("CERTIFICATE", []byte{1})},
-		"ca is not a regular file of": {own.PEM(), own.KeyPEM(), bytes.Repeat([]byte{'\n'}, maxFile+1)},
+		"ca is not a regular file of": {own.PEM(), own.KeyPEM(), bytes.Repeat([]byte{'\n'}, pemfile.MaxSize+1)},
 	} {
 		if _, err := load(t, files[0], files[1], files[2], certtest.Peer); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)

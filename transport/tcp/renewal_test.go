@@ -22,6 +22,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/pemfile"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -129,7 +130,7 @@ func TestRenewalAtNineTenthsOfTheLifetimeIsNotOverdue(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, lifetime := range []time.Duration{5 * time.Minute, time.Hour, day, 7 * day, 90 * day} {
 		c := &x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().Add(lifetime)}
-		if isExpiring(c, c.NotAfter.Add(-lifetime/11)) || !isExpiring(c, c.NotAfter.Add(-lifetime/25)) {
+		if pemfile.IsExpiring(c, c.NotAfter.Add(-lifetime/11)) || !pemfile.IsExpiring(c, c.NotAfter.Add(-lifetime/25)) {
 			t.Errorf("the warning for a lifetime of %v begins at the wrong time", lifetime)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/pemfile"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -41,7 +42,7 @@ func (e edition) of(ca *certtest.Cert) []byte {
 	if e.scope != "" {
 		list.ExtraExtensions = append(list.ExtraExtensions, pkix.Extension{Id: oidDistributionPoint, Critical: true, Value: must(asn1.Marshal([]string{e.scope}))})
 	}
-	return block(crlBlock, must(x509.CreateRevocationList(rand.Reader, list, ca.Certificate, ca.Key)))
+	return block(pemfile.CRLBlock, must(x509.CreateRevocationList(rand.Reader, list, ca.Certificate, ca.Key)))
 }
 
 func certs(all ...*certtest.Cert) []*certtest.Cert { return all }
@@ -49,7 +50,7 @@ func certs(all ...*certtest.Cert) []*certtest.Cert { return all }
 // bare returns some certificates in PEM format, each without the CAs above it.
 func bare(all ...*certtest.Cert) (text []byte) {
 	for _, c := range all {
-		text = append(text, block(certificateBlock, c.Raw)...)
+		text = append(text, block(pemfile.CertificateBlock, c.Raw)...)
 	}
 	return text
 }
