@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -60,16 +59,19 @@ func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange
 	return nil
 }
 
-// writeBatches writes all changes but the last. It leaves the rest to single writes if the agent is
-// too old for batches, or if other writers keep using the whole rate.
+// writeBatches writes all changes but the last. It leaves the rest to single writes if other writers
+// keep using the whole rate, or if a batch fails: the agent may be too old, or a proxy may refuse
+// the route or the size. Any other cause fails the next single write too.
 func (w *importWriter) writeBatches(ctx context.Context) error {
 	progressAt := time.Now()
 	for w.written < len(w.changes)-1 && time.Since(progressAt) <= importPatience {
 		w.showProgress()
 		var applied int
 		var cause error
+		var isOver bool
 		err := w.app.tell(ctx, w.timeout+answerTime, func(c *client.Client, ctx context.Context) error {
 			applied, cause = c.WriteBatch(ctx, w.name, w.nextBatch(), 0)
+			isOver = ctx.Err() != nil
 			return cause
 		})
 		if applied > 0 {
@@ -77,12 +79,12 @@ func (w *importWriter) writeBatches(ctx context.Context) error {
 			progressAt = time.Now()
 		}
 		switch {
-		case errors.Is(cause, errors.ErrUnsupported):
-			return nil
 		case statusOfRefusal(cause) == http.StatusTooManyRequests:
 			time.Sleep(batchPause)
-		case err != nil:
+		case isOver && err != nil:
 			return err
+		case err != nil:
+			return nil
 		}
 	}
 	return nil

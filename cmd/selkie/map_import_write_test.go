@@ -32,6 +32,8 @@ func TestImportFallsBackToSingleWrites(t *testing.T) {
 	for status, body := range map[int]string{
 		http.StatusBadRequest:      `{"error":"an older agent"}`,
 		http.StatusNotFound:        "an agent of release 0.2",
+		http.StatusForbidden:       "a proxy that lists the routes",
+		http.StatusBadGateway:      "a proxy whose older agent has not read the body",
 		http.StatusTooManyRequests: `{"error":"others use the whole rate","applied":0}`,
 	} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
@@ -47,14 +49,19 @@ func TestImportFallsBackToSingleWrites(t *testing.T) {
 
 func TestInterruptedImportNamesItsWriteAndCanBeRepeated(t *testing.T) {
 	withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
-		batches := 0
-		s.onBatch(func(w http.ResponseWriter, r *http.Request, agent http.Handler) {
-			batches++
-			if batches == 2 {
-				http.Error(w, `{"error":"it has left","applied":3}`, http.StatusBadGateway)
-				return
+		agent, writes := s.api, 0
+		s.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				writes++
 			}
-			agent.ServeHTTP(w, r)
+			switch {
+			case r.Method == http.MethodPost && writes == 2:
+				http.Error(w, `{"error":"it has left","applied":3}`, http.StatusBadGateway)
+			case r.Method == http.MethodPost && writes == 3:
+				http.Error(w, `{"error":"it has left"}`, http.StatusBadGateway)
+			default:
+				agent.ServeHTTP(w, r)
+			}
 		})
 		code, _, said := s.runWith(exportOf("k", 300, 1), "map", "import", "m")
 		if code != exit.Failed || !strings.HasSuffix(said, "write 132 of 300, of the key k131: it has left") {
@@ -62,7 +69,7 @@ func TestInterruptedImportNamesItsWriteAndCanBeRepeated(t *testing.T) {
 		}
 		s.mustRun(exportOf("k", 300, 1), "map import m")
 		assert.Equal(t, "the keys of the other member", other.Maps()["m"], 300)
-		assert.Equal(t, "batches", batches, 4)
+		assert.Equal(t, "requests that write", writes, 6)
 	})
 }
 
