@@ -34,7 +34,8 @@ type Options struct {
 	// Token is sent as a bearer token with every request, unless it is empty.
 	Token string
 	// HTTPClient sends the requests. For a unix socket its transport has to dial that socket. The
-	// default uses no proxy, and has no timeout: the context of each call limits it.
+	// default uses no proxy, and has no timeout: the context of each call limits it. For an
+	// HTTPS endpoint with a private CA, set RootCAs in the TLSClientConfig of its transport.
 	HTTPClient *http.Client
 }
 

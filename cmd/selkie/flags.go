@@ -17,6 +17,7 @@ import (
 // unset shell variable.
 var effectsOfEmpty = map[string]string{
 	"admin":            "the command looks for an agent on this machine",
+	"admin-tls-ca":     "it has no effect",
 	"admin-token-file": "it has no effect",
 	"key-file":         "no key is used",
 	"name":             "all names match",

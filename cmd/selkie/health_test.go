@@ -84,6 +84,7 @@ var clusterFaults = []fault{
 func problemFaults(t *testing.T) (all []fault) {
 	t.Helper()
 	for _, kind := range append(selkie.ProblemKinds(),
+		api.ProblemAdminCertificate,
 		api.ProblemFiles, api.ProblemKeyFile, api.ProblemToken, leader.ProblemNoMajority, leader.ProblemVoterMissing, leader.ProblemNotFounded,
 		leader.ProblemVoters, leader.ProblemConflict, leader.ProblemDirectory, leader.ProblemWaiting) {
 		c := concern.OfProblem(string(kind))

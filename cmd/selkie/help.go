@@ -48,7 +48,7 @@ func commandSections(parent *cobra.Command) []section[*cobra.Command] {
 }
 
 // connectionFlags are the flags with which every command finds its agent.
-var connectionFlags = section[string]{"Connection flags", []string{"admin", "admin-token-file"}}
+var connectionFlags = section[string]{"Connection flags", []string{"admin", "admin-token-file", "admin-tls-ca"}}
 
 // flagSections returns the visible flags of a command. Those that belong to no group come first.
 func flagSections(c *cobra.Command) []section[*pflag.Flag] {
@@ -82,7 +82,7 @@ var valueNames = map[string]string{
 	"data-dir": "DIR", "cluster": "NAME", "dns-domain": "DOMAIN", "tls-peer": "NAME", "join": "SEED", "max-packet": "BYTES",
 	"on-event": "COMMAND", "on-query": "COMMAND", "service": "NAME=PORT", "check": "NAME=TARGET", "status": "STATES",
 	"name": "NAME", "tag": "KEY=VALUE", "check-option": "NAME.KEY=VALUE", "metrics-token-file": "FILE", "voters": "NAMES",
-	"app-token-file": "FILE", "read-token-file": "FILE",
+	"app-token-file": "FILE", "read-token-file": "FILE", "admin-tls-ca": "FILE", "admin-tls-cert": "FILE", "admin-tls-key": "FILE",
 }
 
 const valueAnnotation = "value"

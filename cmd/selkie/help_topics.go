@@ -20,6 +20,7 @@ machine, they find it by themselves. Otherwise, name it with --admin or SELKIE_A
   7947                     the agent on this machine that is bound to this port
   unix:///path             the agent at this Unix socket
   http://host:port[/path]  an agent or a program that serves the API over HTTP
+  https://host:port[/path] the same over HTTPS
 
 Only an http:// or https:// URL reaches another machine. A plain IP:port selects the agent
 with that address on this machine, and the command fails if there is none.
@@ -30,7 +31,10 @@ the least of the agent's tokens that it needs:
 
   read    commands that only look, including doctor and backups
   app     also lead, register, writes to maps, and the drain of a service
-  admin   everything else; a socket needs no token, and allows everything`
+  admin   everything else; a socket needs no token, and allows everything
+
+Over HTTPS, commands trust the CAs in the file of --admin-tls-ca or SELKIE_ADMIN_TLS_CA, or
+else those of the system. The host in the URL must be a name in the agent's certificate.`
 
 const settingsTopic = `Every setting of 'selkie agent' is a flag, and can also be given in two other ways:
 

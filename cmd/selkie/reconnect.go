@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"iter"
 	"maps"
 	"net/http"
@@ -78,7 +79,8 @@ func (a *app) mirrorMap(ctx context.Context, name string) error {
 func needingBatches(stream iter.Seq2[client.Batch, error]) iter.Seq2[client.Batch, error] {
 	return func(yield func(client.Batch, error) bool) {
 		stream(func(batch client.Batch, err error) bool {
-			if statusOfRefusal(err) == http.StatusBadRequest {
+			refusal, isRefused := errors.AsType[*client.Error](err)
+			if isRefused && refusal.Status == http.StatusBadRequest && refusal.Reason != "" {
 				err = exit.Errorf(exit.Failed, "the agent is too old for --reconnect: upgrade it")
 			}
 			return yield(batch, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
@@ -50,7 +51,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 
 const referenceHead = "# Command line\n\n" +
 	"This page has the same text as `selkie help --all COMMAND`. Every command that talks to an agent also takes " +
-	"[`--admin` and `--admin-token-file`](#how-a-command-finds-its-agent), which are not repeated below.\n\n" +
+	"[`--admin`, `--admin-token-file` and `--admin-tls-ca`](#how-a-command-finds-its-agent), which are not repeated below.\n\n" +
 	"Commands print data to standard output and messages to standard error. In scripts, use `-o json` and the " +
 	"[exit codes](#exit-codes), because text output may change between releases.\n\n"
 
@@ -173,10 +174,15 @@ func scrapeAgent(t *testing.T) string {
 	assert.Must(t, os.WriteFile(ca, append(authority.PEM(), authority.Revoke()...), 0o600))
 	keyFile := filepath.Join(dir, "keys")
 	assert.Must(t, os.WriteFile(keyFile, []byte(selkie.NewKey().Reveal()+"\nnone retired=2000-01-01T00:00:00Z"), 0o600))
-	startExampleAgent(t, dir, "a", selkie.NewKey(), "--key-file="+keyFile, "--service=live.web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
+	t.Setenv("XDG_RUNTIME_DIR", dir)
+	t.Setenv(socket.TokenVariable, "token")
+	addr := startExampleAgent(t, dir, "a", selkie.NewKey(), "--key-file="+keyFile, "--service=live.web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
+		"--admin=https://127.0.0.1:0", "--admin-tls-cert="+cert, "--admin-tls-key="+key,
 		"--voters=a", "--data-dir="+filepath.Join(dir, "data"),
 		"--tls-cert="+cert, "--tls-key="+key, "--tls-ca="+ca, "--tls-peer="+certtest.Peer)
-	endpoint := "unix://" + filepath.Join(dir, "a")
+	found, err := (&app{admin: addr, err: io.Discard}).dial()
+	assert.Must(t, err)
+	endpoint := found.name
 	admin, err := client.New(endpoint, client.Options{})
 	assert.Must(t, err)
 	// One metric exists only while a client holds a lease or waits for it. The outcome does not

@@ -16,6 +16,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/admintls"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
@@ -38,11 +39,15 @@ type remote struct {
 
 // newRemote returns the remote at an endpoint, which is valid, with the token of the environment.
 // It does not connect yet.
-func newRemote(name string) *remote { return remoteWith(name, os.Getenv(socket.TokenVariable)) }
+func newRemote(name string) *remote { return remoteWith(name, os.Getenv(socket.TokenVariable), nil) }
 
-func remoteWith(name, token string) *remote {
+// remoteWith trusts the system's CAs if roots is nil.
+func remoteWith(name, token string, roots *admintls.Roots) *remote {
 	r := &remote{name: name}
 	transport := &http.Transport{DisableCompression: true}
+	if roots != nil {
+		transport.DialTLSContext = roots.Dial
+	}
 	opts := client.Options{HTTPClient: &http.Client{Transport: transport}}
 	if path, ok := strings.CutPrefix(name, "unix://"); ok {
 		r.path = path
@@ -102,7 +107,10 @@ func (a *app) overHTTP(name string) (*remote, error) {
 	if err != nil {
 		return nil, err
 	}
-	return remoteWith(name, token.Value), nil
+	if err := a.loadRoots(name); err != nil {
+		return nil, err
+	}
+	return remoteWith(name, token.Value, a.roots), nil
 }
 
 // tokenPath returns the path of the file with the admin token, or nothing if the token comes from
@@ -115,8 +123,7 @@ func (a *app) tokenPath() string {
 	return safefile.Expand(path)
 }
 
-// isMounted reports whether s is a URL at which only a program can serve the API: one with a path,
-// or with https.
+// isMounted reports whether s is a URL that is used as it is: one with a path, or with https.
 func isMounted(s string) bool {
 	if _, err := client.New(s, client.Options{}); err != nil {
 		return false
@@ -174,6 +181,9 @@ func (a *app) dial() (*remote, error) {
 		a.remote = c
 		if c.path != "" && a.tokenFile != "" {
 			a.warn("--admin-token-file has no effect, because the agent at " + c.name + " needs no token")
+		}
+		if !isHTTPS(c.name) && a.caFile != "" {
+			a.warn("--admin-tls-ca has no effect, because " + c.name + " is not an https:// URL")
 		}
 	}
 	return a.remote, nil
@@ -283,11 +293,12 @@ func (r *remote) isSilent(ctx context.Context) bool {
 	return err != nil && errors.Is(context.Cause(ctx), errSilent)
 }
 
-// talks adds --admin and --admin-token-file to a command that uses an agent.
+// talks adds the connection flags to a command that uses an agent.
 func (a *app) talks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&a.admin, "admin", os.Getenv("SELKIE_ADMIN"), "agent to talk to; see 'selkie help admin'")
 	c.Flags().Lookup("admin").DefValue = "" // the help must not depend on the environment
 	c.Flags().StringVar(&a.tokenFile, "admin-token-file", "", "file with the token for an HTTP endpoint")
+	c.Flags().StringVar(&a.caFile, "admin-tls-ca", "", "PEM file with the CAs of an HTTPS endpoint")
 	complete(c, "admin", func() []string { return cli.Names(socket.Search("*.sock").Agents, socket.Endpoint.String) })
 	return c
 }

@@ -33,6 +33,9 @@ func (r *remote) explain(ctx context.Context, err error) error {
 	case ctx.Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):
 		return r.gone(ctx)
 	case unreachable:
+		if why := whyNoTLS(r.name, err); why != "" {
+			return exit.Errorf(exit.Unreachable, "the agent at %v %s", r.name, why)
+		}
 		return exit.Errorf(exit.Unreachable, "no agent answers at %v: %w", r.name, cause(err))
 	case errors.Is(err, errors.ErrUnsupported):
 		return err
@@ -61,6 +64,8 @@ func (r *remote) refusal(e *client.Error) error {
 		return exit.Errorf(exit.Usage, "the agent at %v needs its token in %s, or in the file of --admin-token-file", r.name, socket.TokenVariable)
 	case e.Reason == "" && e.Status == http.StatusNotFound && r.path == "":
 		return fmt.Errorf("the agent at %v answers 404 Not Found: it is too old for this, or a program serves the API below another path", r.name)
+	case e.Reason == "" && e.Status == http.StatusBadRequest && r.path == "" && !isHTTPS(r.name):
+		return fmt.Errorf("the agent at %v answers 400 Bad Request, as an HTTPS endpoint does to plain HTTP: write https:// in --admin", r.name)
 	case e.Reason == "":
 		return fmt.Errorf("the agent at %v answers %d %s", r.name, e.Status, http.StatusText(e.Status))
 	case e.Status == http.StatusNotFound:

@@ -99,6 +99,14 @@ groups:
     annotations:
       summary: 'The certificate of {{ $labels.instance }}, or its CA, has {{ $value | humanizeDuration }} left'
       description: The member is cut off when it expires. Replace its files, which needs no restart.
+  - alert: SelkieAdminCertificateExpires
+    # The scrapes fail once the certificate has expired, so this has to fire before.
+    expr: selkie_admin_certificate_expiry_seconds - time() < 7 * 86400 and selkie_admin_certificate_overdue > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'The HTTPS certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left'
+      description: Jobs and scrapes cannot connect once it expires. Replace its files, which needs no restart.
   - alert: SelkieDatagramsLost
     expr: rate(selkie_stream_acks_total[10m]) > 0 unless selkie_connections > 0
     for: 10m

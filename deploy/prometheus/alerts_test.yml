@@ -108,6 +108,22 @@ tests:
         summary: The certificate of overdue, or its CA, has 2d 0h 0m 0s left
         description: The member is cut off when it expires. Replace its files, which needs no restart.
 
+- name: the certificate of an HTTPS endpoint is overdue, and a short one is not
+  interval: 1m
+  input_series:
+  - {series: 'selkie_admin_certificate_expiry_seconds{job="selkie", instance="overdue"}', values: 173400x30}
+  - {series: 'selkie_admin_certificate_overdue{job="selkie", instance="overdue"}', values: 1x30}
+  - {series: 'selkie_admin_certificate_expiry_seconds{job="selkie", instance="short"}', values: 86400x30}
+  - {series: 'selkie_admin_certificate_overdue{job="selkie", instance="short"}', values: 0x30}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SelkieAdminCertificateExpires
+    exp_alerts:
+    - exp_labels: {job: selkie, instance: overdue, severity: critical}
+      exp_annotations:
+        summary: The HTTPS certificate of overdue has 2d 0h 0m 0s left
+        description: Jobs and scrapes cannot connect once it expires. Replace its files, which needs no restart.
+
 - name: only a member's own certificate raises the critical alert
   interval: 1m
   input_series:

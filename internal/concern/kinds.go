@@ -33,6 +33,9 @@ var problems = map[string]Kind{
 	"key-file":    {AreaAccess, Warning, "The key file still has a retired key", ""},
 	"token":       {AreaAccess, Warning, "A token file cannot be used", "write a new token to that file, and make it readable by the agent but not by every user"},
 
+	"admin-certificate": {AreaAccess, Warning, "The certificate of the HTTPS endpoint needs attention",
+		"put a valid certificate and its key into the files of --admin-tls-cert and --admin-tls-key, which needs no restart; or correct the clock"},
+
 	"storage": {AreaAgent, Failure, "This agent cannot write to its disk", "free some space, and check the owner and mode of --data-dir"},
 	"files":   {AreaAgent, Failure, "This agent has run out of file descriptors", ""},
 	"clock":   {AreaAgent, Warning, "A clock is wrong or has jumped", ""},
@@ -119,7 +122,7 @@ var (
 
 var warningRemedies = map[string]string{
 	"seeds":    "correct that source or remove it from --join, because the agent cannot find its cluster through it",
-	"join":     "unless it is the first member, start a seed and open UDP and TCP to it",
+	"join":     "unless it is the first or the last member, start a seed and open UDP and TCP to it",
 	"settings": "correct the setting, then reload or restart the agent",
 	"drains":   "run 'selkie resume --service NAME', or the next instance will not be usable",
 	"services": "remove some tags or services",

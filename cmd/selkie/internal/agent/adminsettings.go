@@ -23,7 +23,7 @@ func (v *validator) admin(_ context.Context, p *plan) error {
 	if v.set.hasTokenFile(server.RoleAdmin) && p.admin.Network != "tcp" && !v.set.isFromEnvironment("admin-token-file") {
 		v.warn(v.set.called("admin-token-file") + " has no effect without --admin http://host:port")
 	}
-	return nil
+	return v.adminCertificate(p)
 }
 
 // blameAdminVariable adds a hint to an error of the admin endpoint, because people export
@@ -54,6 +54,11 @@ func (v *validator) adminEndpoint(p *plan) (err error) {
 	}
 	if err := p.admin.Check(); err != nil {
 		return fmt.Errorf("admin endpoint: %w", err)
+	}
+	if p.admin.IsTLS {
+		if err := v.set.requireAdminCertificate(); err != nil {
+			return err
+		}
 	}
 	if p.admin.Network == "tcp" {
 		p.tokens[server.RoleAdmin], err = v.token()

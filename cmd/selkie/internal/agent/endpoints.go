@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/admintls"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api/server"
 )
@@ -25,6 +27,8 @@ type adminEndpoints struct {
 	http, unix net.Listener
 	named      socket.Endpoint // named is the endpoint of --admin, or else the default socket.
 	socket     socket.Endpoint
+
+	certificate *admintls.Keeper // certificate is nil without HTTPS.
 }
 
 // openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for
@@ -32,7 +36,7 @@ type adminEndpoints struct {
 // agent is a useful member without it.
 func openAdmin(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e adminEndpoints, err error) {
 	if p.admin.Network == "tcp" {
-		return openHTTP(ctx, p.admin, port, log)
+		return openHTTP(ctx, p, port, log)
 	}
 	if e.socket = p.admin; e.socket == (socket.Endpoint{}) {
 		e.socket, err = socket.Own(cmp.Or(p.socketName, socket.Name(port)))
@@ -61,11 +65,15 @@ func openAdmin(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e a
 	return e, nil
 }
 
-func openHTTP(ctx context.Context, at socket.Endpoint, port uint16, log *slog.Logger) (e adminEndpoints, err error) {
-	if e.http, err = at.Listen(ctx); err != nil {
+func openHTTP(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e adminEndpoints, err error) {
+	if e.http, err = p.admin.Listen(ctx); err != nil {
 		return e, fmt.Errorf("admin endpoint: %w", err)
 	}
-	e.named = socket.Endpoint{Network: at.Network, Addr: e.http.Addr().String()}
+	e.named = p.admin
+	e.named.Addr = e.http.Addr().String()
+	if p.admin.IsTLS {
+		e.certificate = admintls.NewKeeper(p.adminPair, log)
+	}
 	if e.socket, err = socket.Own(socket.Name(port)); err == nil {
 		e.unix, err = e.socket.ListenLasting(ctx, inOwnDirectory(e.socket, e.socket.ListenSpare))
 	}
@@ -112,11 +120,15 @@ func (e adminEndpoints) serve(s *server.Server, log *slog.Logger) (stop func()) 
 	var stops []func()
 	if e.http != nil {
 		log.Info("serving", "admin", e.named.String())
-		stops = append(stops, socket.Serve(e.http, s, log))
+		var certificate func() *tls.Certificate
+		if e.certificate != nil {
+			certificate = e.certificate.Certificate
+		}
+		stops = append(stops, socket.Serve(e.http, certificate, s, log))
 	}
 	if e.unix != nil {
 		log.Info("serving", "admin", e.socket.String())
-		stops = append(stops, socket.Serve(e.unix, s.Trusted(), log))
+		stops = append(stops, socket.Serve(e.unix, nil, s.Trusted(), log))
 	}
 	return func() {
 		var all sync.WaitGroup

@@ -208,7 +208,7 @@ func isSecretVariable(variable string) bool {
 	name, _, _ := strings.Cut(variable, "=")
 	secret := []string{
 		socket.TokenVariable, socket.TokenFileVariable, "SELKIE_APP_TOKEN_FILE", "SELKIE_READ_TOKEN_FILE",
-		"SELKIE_METRICS_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK",
+		"SELKIE_METRICS_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_ADMIN_TLS_KEY", "SELKIE_CHECK",
 	}
 	return slices.Contains(secret, strings.ToUpper(name))
 }

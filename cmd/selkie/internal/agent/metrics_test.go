@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/admintls"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -73,7 +74,10 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	leases.prepare(nil, slog.New(slog.DiscardHandler))
 	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}))
 	defer leases.close(time.Second)
-	metricsHandler(node, nil, (&agent{keys: keys}).problems, uncheckedCollector(keys.collectMetrics), uncheckedCollector(leases.collectMetrics), healthCollector(func() explain.Health { return explain.Health{} }), newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	pair, err := admintls.Files{Cert: cert, Key: key}.Load()
+	assert.Must(t, err)
+	https := certificateCollector(admintls.NewKeeper(pair, nil))
+	metricsHandler(node, nil, (&agent{keys: keys}).problems, https, uncheckedCollector(keys.collectMetrics), uncheckedCollector(leases.collectMetrics), healthCollector(func() explain.Health { return explain.Health{} }), newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {

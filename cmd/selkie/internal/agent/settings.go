@@ -35,6 +35,7 @@ type settings struct {
 	keyFile, dataDir                  string
 	admin                             string
 	tokenFiles                        [server.NumRoles]string
+	adminCert, adminKey               string
 	logsChanges                       bool
 	leaveTimeout                      time.Duration
 	timing                            timing
@@ -100,7 +101,9 @@ func newSettings() *settings {
 	f.BoolVar(&s.readable, ReadableFlag, false, "accept key and token files that every user can read")
 	f.BoolVar(&s.insecure, "insecure", false, "allow unencrypted traffic with other machines")
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart")
-	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http://host:port in addition to the default, a Unix socket named after the port")
+	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http[s]://host:port in addition to the default, a Unix socket named after the port")
+	f.StringVar(&s.adminCert, adminCertFlag, "", "PEM certificate and chain for --admin https://; read again when it changes")
+	f.StringVar(&s.adminKey, adminKeyFlag, "", "PEM private key of --admin-tls-cert")
 	f.StringVar(&s.tokenFiles[server.RoleAdmin], "admin-token-file", "", "file with the token for HTTP that allows everything (default $"+socket.TokenVariable+")")
 	f.StringVar(&s.tokenFiles[server.RoleApp], appTokenFlag, "", "file with a token for HTTP that can read, and change maps, services and leases")
 	f.StringVar(&s.tokenFiles[server.RoleRead], readTokenFlag, "", "file with a token for HTTP that can only read and diagnose")
@@ -256,7 +259,7 @@ func (s *settings) expandPaths() {
 
 var pathFlags = []string{
 	"admin-token-file", appTokenFlag, "config", "data-dir", "key-file", metricsTokenFlag, readTokenFlag,
-	"tls-ca", "tls-cert", "tls-key",
+	"tls-ca", "tls-cert", "tls-key", adminCertFlag, adminKeyFlag,
 }
 
 // givenFlags returns the flags of a command line.

@@ -76,7 +76,7 @@ func (s *settings) warnOfVariables() {
 func (v *validator) warnOfIdleSettings(context.Context, *plan) error {
 	s := v.set
 	hasDNS, isFoca := input.Trim(s.dns.addr) != "", s.wire.Wire().Foreign()
-	hasSecrets := s.keyFile+s.transport.key != "" || s.hasTokenFile(tokenRoles...)
+	hasSecrets := s.keyFile+s.transport.key+s.adminKey != "" || s.hasTokenFile(tokenRoles...)
 	for _, c := range []struct {
 		flag   string
 		isIdle bool

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/admintls"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
@@ -41,6 +42,7 @@ type plan struct {
 	admin      socket.Endpoint // admin is zero for a socket in the default directory.
 	socketName string          // socketName is empty if the default socket is named after the node's port.
 	tokens     roleTokens      // The admin token is zero for a Unix socket.
+	adminPair  *admintls.Pair  // adminPair is nil without HTTPS, and may be at a reload.
 
 	hidesCommands bool // The API shows only the programs of commands.
 

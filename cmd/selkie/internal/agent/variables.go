@@ -158,10 +158,10 @@ func variable(flag string) string {
 	return "SELKIE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// otherVariable matches the variables that are not meant as settings: the token, those that selkie
-// gives to the commands that it runs, the switches of its tests, and those that Kubernetes sets for
-// a service whose name begins with selkie.
-var otherVariable = regexp.MustCompile(`^SELKIE_(ADMIN_TOKEN|EVENT|MEMBER|INFORMED|LEASE_TOKEN|REAL|LONG|LARGE|UNSHARED|` +
+// otherVariable matches the variables that are not meant as settings: the token, the commands' CA,
+// those that selkie gives to the commands that it runs, the switches of its tests, and those that
+// Kubernetes sets for a service whose name begins with selkie.
+var otherVariable = regexp.MustCompile(`^SELKIE_(ADMIN_TOKEN|ADMIN_TLS_CA|EVENT|MEMBER|INFORMED|LEASE_TOKEN|REAL|LONG|LARGE|UNSHARED|` +
 	`(\w+_)?(SERVICE_(HOST|PORT\w*)|PORT(_\d+_\w+)?))$`)
 
 // unknownVariables returns the variables that look like settings and are not. Each maps to the name

@@ -28,6 +28,7 @@ const maxPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 // An Endpoint is where an agent serves its admin API: a unix socket, or a TCP address.
 type Endpoint struct {
 	Network, Addr string
+	IsTLS         bool
 }
 
 // String returns the endpoint as --admin takes it. That of the zero endpoint is empty.
@@ -38,12 +39,15 @@ func (e Endpoint) String() string {
 	if e.Network == "unix" {
 		return "unix://" + e.Addr
 	}
+	if e.IsTLS {
+		return "https://" + e.Addr
+	}
 	return "http://" + e.Addr
 }
 
 // Parse reads the value of --admin: unix:///path, /path, http://host:port, or the port or address
 // of an agent on this machine. For the last, named returns the endpoint by the name of its socket.
-// A missing port is 80 after http://, and otherwise 7946.
+// A missing port is 80 after http://, 443 after https://, and otherwise 7946.
 func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error) {
 	if s, _ = input.Unquote(input.Trim(s)); filepath.IsAbs(safefile.Expand(s)) {
 		return Endpoint{Network: "unix", Addr: safefile.Expand(s)}, nil
@@ -68,6 +72,10 @@ func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error
 	case u.Scheme == "http" && (u.Path == "" || u.Path == "/"):
 		if a, err := input.ParseAddress(u.Host, 80); err == nil {
 			return Endpoint{Network: "tcp", Addr: a.String()}, nil
+		}
+	case u.Scheme == "https" && (u.Path == "" || u.Path == "/") && u.User == nil:
+		if a, err := input.ParseAddress(u.Host, 443); err == nil {
+			return Endpoint{Network: "tcp", Addr: a.String(), IsTLS: true}, nil
 		}
 	}
 	return Endpoint{}, exit.Errorf(exit.Usage, "%.80q names no agent: --admin and SELKIE_ADMIN take unix:///path, http://host:port or a port", s)

@@ -1,0 +1,83 @@
+package agent
+
+import (
+	"context"
+	"strings"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/admintls"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/wallclock"
+)
+
+const (
+	adminCertFlag = "admin-tls-cert"
+	adminKeyFlag  = "admin-tls-key"
+)
+
+// adminCertificate reads the certificate of an HTTPS endpoint. p.admin must already be set.
+func (v *validator) adminCertificate(p *plan) error {
+	s := v.set
+	switch {
+	case !p.admin.IsTLS && s.adminCert == "" && s.adminKey == "":
+		return nil
+	case !p.admin.IsTLS && s.adminCert != "":
+		return exit.Errorf(exit.Usage, "%s needs --admin https://host:port", s.called(adminCertFlag))
+	case !p.admin.IsTLS:
+		return exit.Errorf(exit.Usage, "%s needs --admin https://host:port", s.called(adminKeyFlag))
+	case v.started != nil && v.started.set.adminCert == s.adminCert && v.started.set.adminKey == s.adminKey:
+		return nil // The agent follows these files by itself, and they must not hold up a reload.
+	}
+	pair, err := admintls.Files{Cert: s.adminCert, Key: s.adminKey, Readable: s.readable}.Load()
+	if err != nil {
+		return exit.Errorf(exit.Usage, "%s and %s: %w", s.called(adminCertFlag), s.called(adminKeyFlag), err)
+	}
+	p.adminPair = pair
+	if !v.isAhead {
+		return nil // A running agent reports the rest as a problem, which a renewal ends.
+	}
+	if trouble := pair.Trouble(); trouble != "" {
+		v.warn(trouble)
+	}
+	for _, warning := range pair.Warnings {
+		v.warn(warning)
+	}
+	return nil
+}
+
+// requireAdminCertificate returns an error unless both files of an HTTPS endpoint are named.
+func (s *settings) requireAdminCertificate() error {
+	var missing []string
+	for _, flag := range []string{adminCertFlag, adminKeyFlag} {
+		if s.effect(flag) == "" {
+			missing = append(missing, "--"+flag)
+		}
+	}
+	if missing == nil {
+		return nil
+	}
+	return exit.Errorf(exit.Usage, "an admin endpoint over https needs %s", strings.Join(missing, " and "))
+}
+
+// followCertificate keeps the certificate of an HTTPS endpoint up to date until stop is called.
+func (g *agent) followCertificate() (stop func()) {
+	ctx, stop := context.WithCancel(context.Background())
+	if g.admin.certificate != nil {
+		go g.admin.certificate.Follow(ctx, func() admintls.Files {
+			return admintls.Files{Cert: g.set.adminCert, Key: g.set.adminKey, Readable: g.now.Load().set.readable}
+		})
+	}
+	return stop
+}
+
+func (e adminEndpoints) problems() []client.Problem {
+	if e.certificate == nil {
+		return nil
+	}
+	text, since := e.certificate.Problem()
+	if text == "" {
+		return nil
+	}
+	return []client.Problem{{Kind: api.ProblemAdminCertificate, Since: wallclock.Of(since), Text: text}}
+}

@@ -1,0 +1,25 @@
+package agent
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/admintls"
+)
+
+var (
+	metricAdminExpiry = prometheus.NewDesc("selkie_admin_certificate_expiry_seconds",
+		"Unix time at which the certificate of the HTTPS endpoint, or another of its chain, expires. Absent without HTTPS.", nil, nil)
+	metricAdminOverdue = prometheus.NewDesc("selkie_admin_certificate_overdue",
+		"1 if the certificate of the HTTPS endpoint is overdue for renewal, or has expired. Absent without HTTPS.", nil, nil)
+)
+
+func certificateCollector(keeper *admintls.Keeper) uncheckedCollector {
+	return func(to chan<- prometheus.Metric) {
+		pair := keeper.Pair()
+		overdue := 0.0
+		if pair.IsOverdue() {
+			overdue = 1
+		}
+		to <- prometheus.MustNewConstMetric(metricAdminExpiry, prometheus.GaugeValue, float64(pair.Expiry().Unix()))
+		to <- prometheus.MustNewConstMetric(metricAdminOverdue, prometheus.GaugeValue, overdue)
+	}
+}
