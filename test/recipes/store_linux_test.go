@@ -1,0 +1,143 @@
+package recipes
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	storeServers   = 3
+	smallValueSize = 100
+	largeValueSize = 60_000
+)
+
+// A store is a cluster of selkie or etcd that holds keys and values. All calls go to one server,
+// and fail the benchmark on an error.
+type store interface {
+	processes() []*daemon
+	write(key, value string)
+	read(key string) (answerSize int64)
+	list() (answerSize int64)
+	// importKeys writes in bulk. It returns the CPU time of the command for that, if there is one.
+	importKeys(keys []string, value string) time.Duration
+	// watch opens a stream that lasts until the benchmark ends.
+	watch(key string) (isServed bool)
+}
+
+// BenchmarkBesideEtcd makes the comparison in docs/performance.md for each of the selkieVariants.
+// Each workload gets a new cluster and is measured once, so run it with -benchtime 1x.
+func BenchmarkBesideEtcd(b *testing.B) {
+	variants := selkieVariants(b)
+	workloads := []struct {
+		name    string
+		measure func(*testing.B, store)
+	}{
+		{"watchers", countServedWatchers},
+		{"small", func(b *testing.B, s store) { measureValue(b, s, smallValueSize, 500) }},
+		{"large", func(b *testing.B, s store) { measureValue(b, s, largeValueSize, 100) }},
+		{"10k-keys", func(b *testing.B, s store) { measureBulk(b, s, 10_000) }},
+		{"100k-keys", func(b *testing.B, s store) { measureBulk(b, s, 100_000) }},
+	}
+	for _, workload := range workloads {
+		b.Run(workload.name+"/etcd", func(b *testing.B) { workload.measure(b, startEtcdStore(b)) })
+		for _, variant := range variants {
+			b.Run(workload.name+"/"+variant.name, func(b *testing.B) {
+				workload.measure(b, startSelkieStore(b, variant, storeServers))
+			})
+		}
+	}
+}
+
+// isStreaming reports whether a server has accepted a stream and has begun its first message.
+func isStreaming(response *http.Response) bool {
+	_, err := io.CopyN(io.Discard, response.Body, 1)
+	return err == nil && response.StatusCode == http.StatusOK
+}
+
+func countServedWatchers(b *testing.B, s store) {
+	s.write("key", "value")
+	served := 0
+	for range 100 {
+		if s.watch("key") {
+			served++
+		}
+	}
+	b.ReportMetric(float64(served), "served")
+}
+
+func measureValue(b *testing.B, s store, size, writes int) {
+	cpu := serversCPU(b, s, func() {
+		for i := range writes {
+			s.write("key", fmt.Sprintf("%0*d", size, i))
+		}
+	})
+	reportEach(b, cpu, writes, "µs/write")
+
+	reads := 5 * writes
+	cpu = serversCPU(b, s, func() {
+		for range reads {
+			wantAnswerOfAtLeast(b, s.read("key"), size)
+		}
+	})
+	reportEach(b, cpu, reads, "µs/read")
+}
+
+func measureBulk(b *testing.B, s store, keys int) {
+	cpu := serversCPU(b, s, func() {
+		began := time.Now()
+		commandCPU := fillStore(s, keys)
+		b.ReportMetric(time.Since(began).Seconds(), "import-s")
+		reportEach(b, commandCPU, keys, "command-µs/imported-key")
+	})
+	reportEach(b, cpu, keys, "µs/imported-key")
+	_, rss := usageOf(b, s.processes()[0])
+	b.ReportMetric(rss, "resident-MB")
+
+	const listedKeys = 300_000
+	cpu = serversCPU(b, s, func() {
+		for range listedKeys / keys {
+			wantAnswerOfAtLeast(b, s.list(), keys*smallValueSize)
+		}
+	})
+	reportEach(b, cpu, listedKeys, "µs/listed-key")
+}
+
+// fillStore imports keys of 20 bytes with small values, and returns the CPU time of the command.
+func fillStore(s store, count int) time.Duration {
+	keys := make([]string, count)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("key-%016d", i)
+	}
+	return s.importKeys(keys, strings.Repeat("x", smallValueSize))
+}
+
+// serversCPU returns the CPU time of all servers during some work and in the second after it, in
+// which they finish replicating and saving.
+func serversCPU(b *testing.B, s store, work func()) time.Duration {
+	total := func() (sum time.Duration) {
+		for _, server := range s.processes() {
+			cpu, _ := usageOf(b, server)
+			sum += cpu
+		}
+		return sum
+	}
+	before := total()
+	work()
+	time.Sleep(time.Second)
+	return total() - before
+}
+
+func reportEach(b *testing.B, cpu time.Duration, count int, unit string) {
+	b.ReportMetric(float64(cpu.Microseconds())/float64(count), unit)
+}
+
+func wantAnswerOfAtLeast(b *testing.B, size int64, least int) {
+	b.Helper()
+	if size < int64(least) {
+		b.Fatalf("the answer has %d bytes, want at least %d", size, least)
+	}
+}
