@@ -178,6 +178,7 @@ func scrapeAgent(t *testing.T) string {
 	t.Setenv(socket.TokenVariable, "token")
 	addr := startExampleAgent(t, dir, "a", selkie.NewKey(), "--key-file="+keyFile, "--service=live.web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
 		"--admin=https://127.0.0.1:0", "--admin-tls-cert="+cert, "--admin-tls-key="+key,
+		"--service=db=5432", "--check=db=exec=true", "--check-option=db.failover=10s",
 		"--voters=a", "--data-dir="+filepath.Join(dir, "data"),
 		"--tls-cert="+cert, "--tls-key="+key, "--tls-ca="+ca, "--tls-peer="+certtest.Peer)
 	found, err := (&app{admin: addr, err: io.Discard}).dial()
@@ -225,7 +226,7 @@ func referenceOfMetrics(t *testing.T) string {
 	}
 	return "# Metrics\n\nAn agent serves these metrics at `/metrics`, beside the usual `go_*` and `process_*` metrics. " +
 		"[Monitoring](../agent/monitoring.md#prometheus) shows how to scrape them. The `selkie_dns_*` metrics need `--dns`, and " +
-		"`selkie_leader_*` and `selkie_lease_held` appear only in a cluster that uses [leases](../library/leases.md). " +
-		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_health_level`, `selkie_hook_*`, `selkie_dns_*`, `selkie_key_retired_seconds`, `selkie_leader_*` and `selkie_lease_held`.\n\n" +
+		"`selkie_leader_*` and `selkie_lease_*` appear only in a cluster that uses [leases](../library/leases.md). " +
+		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_health_level`, `selkie_hook_*`, `selkie_dns_*`, `selkie_key_retired_seconds`, `selkie_leader_*` and `selkie_lease_*`.\n\n" +
 		markdownTable(rows)
 }

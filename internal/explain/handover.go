@@ -6,12 +6,16 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 )
 
-// A Handover says whether a drain is moving the lease of a service away from its holder.
+// A Handover says whether a drain or a failover is moving the lease of a service away from its
+// holder.
 type Handover uint8
 
 // The states of a handover, in the order in which they occur.
 const (
 	NoHandover Handover = iota
+	// HandoverOverdue means that the holder has failed its check for too long, and that no fit
+	// standby has turned up.
+	HandoverOverdue
 	// HandoverPossible means that the holder is drained. It may be shutting down already, because
 	// the tags of a drained service show only the reason of the drain.
 	HandoverPossible
@@ -28,8 +32,11 @@ func advised(kind concern.Kind, handovers ...Handover) concern.Kind {
 	return kind.WithRemedy(h.Remedy(concern.AnyLease))
 }
 
-// Remedy returns the advice for a lease whose handover is possible or has begun.
+// Remedy returns the advice for a lease whose handover is overdue, is possible or has begun.
 func (h Handover) Remedy(lease string) string {
+	if h == HandoverOverdue {
+		return "nobody can replace the failing holder: repair its server, or run 'selkie lead " + lease + "' on a machine that is fit and not drained"
+	}
 	if h == HandoverBegun {
 		return concern.AwaitHolder(lease)
 	}

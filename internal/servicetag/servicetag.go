@@ -153,6 +153,14 @@ func DrainFailure(reason string) string {
 // drain that ends with the lease, and not with a resume.
 const GivingWay = "drained: its holder is shutting down"
 
+// These markers precede the failure of an instance whose lease follows its health check. Older
+// members take them for part of an ordinary failure.
+const (
+	OverduePrefix     = "failover waits for a fit standby: "
+	FailingOverPrefix = "failover has begun: "
+	UnfitPrefix       = "unfit standby: "
+)
+
 // IsDrain reports whether a failure is a result of [DrainFailure].
 func IsDrain(failure string) bool {
 	return failure == "drained" || strings.HasPrefix(failure, "drained: ")

@@ -228,7 +228,13 @@ func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 // Handover returns what an offer shows of the handover of its lease.
 func Handover(o client.Service) explain.Handover {
 	switch {
-	case o.Token == 0 || !servicetag.IsDrain(o.Reason):
+	case o.Token == 0:
+		return explain.NoHandover
+	case strings.HasPrefix(o.Reason, servicetag.OverduePrefix):
+		return explain.HandoverOverdue
+	case strings.HasPrefix(o.Reason, servicetag.FailingOverPrefix):
+		return explain.HandoverBegun
+	case !servicetag.IsDrain(o.Reason):
 		return explain.NoHandover
 	case strings.HasPrefix(o.Reason, servicetag.GivingWay): // The drain of its member may follow.
 		return explain.HandoverBegun

@@ -91,3 +91,12 @@ func collectProblemKinds(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(metricProblems, prometheus.GaugeValue, 0, kind)
 	}
 }
+
+// flagMetric returns a gauge that is 1 or 0.
+func flagMetric(d *prometheus.Desc, isSet bool, labels ...string) prometheus.Metric {
+	value := 0.0
+	if isSet {
+		value = 1
+	}
+	return prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+}

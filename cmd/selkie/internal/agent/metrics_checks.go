@@ -5,8 +5,14 @@ import "github.com/prometheus/client_golang/prometheus"
 var metricCheckFailures = prometheus.NewDesc("selkie_check_failures_total",
 	"Failed runs of a service's health check, including those that left it usable.", []string{"service"}, nil)
 
+var metricCheckUnfit = prometheus.NewDesc("selkie_check_unfit",
+	"1 while a health check with the option failover keeps this agent from taking over a lease.", []string{"service"}, nil)
+
 func (s *serviceSet) collectMetrics(to chan<- prometheus.Metric) {
 	for service, count := range s.failures() {
 		to <- prometheus.MustNewConstMetric(metricCheckFailures, prometheus.CounterValue, float64(count), service)
+	}
+	for service, isUnfit := range s.unfit() {
+		to <- flagMetric(metricCheckUnfit, isUnfit, service)
 	}
 }

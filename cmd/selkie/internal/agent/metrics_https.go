@@ -15,11 +15,7 @@ var (
 func certificateCollector(keeper *admintls.Keeper) uncheckedCollector {
 	return func(to chan<- prometheus.Metric) {
 		pair := keeper.Pair()
-		overdue := 0.0
-		if pair.IsOverdue() {
-			overdue = 1
-		}
 		to <- prometheus.MustNewConstMetric(metricAdminExpiry, prometheus.GaugeValue, float64(pair.Expiry().Unix()))
-		to <- prometheus.MustNewConstMetric(metricAdminOverdue, prometheus.GaugeValue, overdue)
+		to <- flagMetric(metricAdminOverdue, pair.IsOverdue())
 	}
 }

@@ -20,6 +20,9 @@ var (
 	metricLeaderDropped = prometheus.NewDesc("selkie_leader_dropped_total", "Messages about leases that were malformed or misdirected, or found a queue full.", nil, nil)
 )
 
+var metricFailovers = prometheus.NewDesc("selkie_lease_failovers_total",
+	"Holders at this agent that were told to give way to a standby because of a health check.", nil, nil)
+
 var leaseProblemKinds = []selkie.ProblemKind{
 	leader.ProblemNoMajority, leader.ProblemVoterMissing, leader.ProblemNotFounded,
 	leader.ProblemVoters, leader.ProblemConflict, leader.ProblemDirectory, leader.ProblemWaiting,
@@ -30,11 +33,7 @@ func (s *leaseService) collectMetrics(to chan<- prometheus.Metric) {
 		return
 	}
 	flag := func(d *prometheus.Desc, isSet bool, labels ...string) {
-		value := 0.0
-		if isSet {
-			value = 1
-		}
-		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+		to <- flagMetric(d, isSet, labels...)
 	}
 	stats, problems := s.group.Stats(), s.group.Problems()
 	flag(metricLeaderFounded, stats.Founded)
@@ -51,4 +50,5 @@ func (s *leaseService) collectMetrics(to chan<- prometheus.Metric) {
 	to <- prometheus.MustNewConstMetric(metricLeaderTerm, prometheus.GaugeValue, float64(stats.Term))
 	to <- prometheus.MustNewConstMetric(metricLeaderSyncs, prometheus.CounterValue, float64(stats.Syncs))
 	to <- prometheus.MustNewConstMetric(metricLeaderDropped, prometheus.CounterValue, float64(stats.Dropped))
+	to <- prometheus.MustNewConstMetric(metricFailovers, prometheus.CounterValue, float64(s.local.failovers.Load()))
 }

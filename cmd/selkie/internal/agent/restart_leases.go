@@ -21,8 +21,9 @@ type savedLease struct {
 
 func savedLeaseOf(lease string, held *heldLease) savedLease {
 	saved := savedLease{
-		Lease: lease, Holder: held.holder, Token: held.token, GivesWay: held.givesWay,
-		Expires: time.Now().Add(time.Until(held.expires)), // The wall clock may have been stepped.
+		Lease: lease, Holder: held.holder, Token: held.token,
+		GivesWay: held.isDraining(),                        // The next process decides on a failover anew.
+		Expires:  time.Now().Add(time.Until(held.expires)), // The wall clock may have been stepped.
 	}
 	for _, s := range held.services {
 		saved.Services = append(saved.Services, savedServiceOf(s, 0))

@@ -58,7 +58,8 @@ func services(e *Evidence) []Finding {
 			c := cmp.Or(kind, concern.ServiceFailing).With(text)
 			c.Remedy = cmp.Or(e.handoverRemedy(same), c.Remedy)
 			if lease := e.leaseOfFailing(same, members); lease != "" {
-				c.Remedy = "a failing server keeps its lease: mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over"
+				c.Remedy = "a failing server keeps its lease: mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over" +
+					", or wait if its check has the option failover"
 			}
 			concerns = append(concerns, c)
 		}
@@ -83,7 +84,7 @@ func (e *Evidence) leaseOfFailing(offers []client.Service, members map[netip.Add
 	for _, o := range offers {
 		offer := describe.Offer(members[o.MemberAddr], "", o)
 		fails := offer.Fails || servicetag.IsStandby(o.Reason) // The holder is not a standby.
-		if o.Token == 0 || !fails || offer.Drained {
+		if o.Token == 0 || !fails || offer.Drained || offer.Handover != explain.NoHandover {
 			continue
 		}
 		if lease := e.leaseOf(o); lease != "" {

@@ -1,0 +1,128 @@
+package agent
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/chans"
+)
+
+// This file tells the checked services about the requests for leases that name them.
+
+// leaseNotes is what a service remembers of those requests.
+type leaseNotes struct {
+	granted    time.Time // The latest holder got its lease then.
+	validUntil time.Time // Its latest renewal lasts until then.
+
+	otherAddr netip.AddrPort // A request has named the service with this address, which has no check.
+	otherAt   time.Time
+}
+
+// isMisnamed reports whether a holder or a standby that still runs has named another address.
+func (n leaseNotes) isMisnamed() bool { return time.Since(n.otherAt) < 2*api.MaxLeaseWait }
+
+// checkedAmong returns the claimed instances that have a check, in the order of the claim. It holds
+// the lock meanwhile.
+func (s *serviceSet) checkedAmong(claimed []selkie.Service) iter.Seq[*service] {
+	return func(yield func(*service) bool) {
+		if len(claimed) == 0 {
+			return
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, c := range claimed {
+			service := s.find(keyOf(c))
+			if service != nil && service.stop != nil && !yield(service) {
+				return
+			}
+		}
+	}
+}
+
+// find returns an instance, or nil. The mutex is held.
+func (s *serviceSet) find(key instanceKey) *service {
+	for _, service := range s.services {
+		if keyOf(service.first()) == key {
+			return service
+		}
+	}
+	return nil
+}
+
+// noteHolder takes a grant or a renewal. The services of a new holder are treated as starting, so
+// that their first success counts, and comes soon.
+func (s *serviceSet) noteHolder(claimed []selkie.Service, granted time.Time, validFor time.Duration) {
+	for service := range s.checkedAmong(claimed) {
+		service.lease.validUntil = time.Now().Add(validFor)
+		if !granted.After(service.lease.granted) {
+			continue
+		}
+		service.lease.granted = granted
+		service.state.hasPassed = false
+		if !service.isPassing() {
+			chans.Signal(service.hurry)
+		}
+	}
+}
+
+// isHolderStarting reports whether a service's lease is still held, and was granted within
+// retryTime.
+func (s *serviceSet) isHolderStarting(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	service := s.services[key]
+	return service != nil && time.Now().Before(service.lease.validUntil) && time.Since(service.lease.granted) < retryTime
+}
+
+// noteClaim warns if a request names a service with the option failover, but none of its instances.
+func (s *serviceSet) noteClaim(claimed []selkie.Service) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range claimed {
+		if s.find(keyOf(c)) != nil {
+			continue
+		}
+		for _, service := range s.services {
+			if service.name != c.Name || service.failover == 0 {
+				continue
+			}
+			service.lease.otherAddr = c.Addr
+			if !service.lease.isMisnamed() {
+				s.log.Warn(service.misnamedWarning())
+			}
+			service.lease.otherAt = time.Now()
+		}
+	}
+}
+
+func (s *service) misnamedWarning() string {
+	return fmt.Sprintf("a lease names %s=%s, but the check with the option failover is for %[1]s=%[3]s, so it cannot move that lease: "+
+		"write the same address in both places", s.name, addrText(s.lease.otherAddr), addrText(s.addr))
+}
+
+// addrText returns an address as --service takes it.
+func addrText(addr netip.AddrPort) string {
+	if !addr.Addr().IsValid() {
+		return fmt.Sprint(addr.Port())
+	}
+	return addr.String()
+}
+
+// misnamed returns the warnings of noteClaim that still hold.
+func (s *serviceSet) misnamed() (texts []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, service := range s.services {
+		isMended := s.find(keyOf(selkie.Service{Name: service.name, Addr: service.lease.otherAddr})) != nil
+		if service.failover != 0 && service.lease.isMisnamed() && !isMended {
+			texts = append(texts, service.misnamedWarning())
+		}
+	}
+	slices.Sort(texts)
+	return texts
+}
