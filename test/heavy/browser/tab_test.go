@@ -27,10 +27,11 @@ type tab struct {
 	messages string
 }
 
-func newTab(t testing.TB) *tab {
+func newTab(t testing.TB, more ...chromedp.ExecAllocatorOption) *tab {
 	path, err := exec.LookPath("chromium")
 	assert.Must(t, err)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU)
+	options = append(options, more...)
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
