@@ -131,7 +131,7 @@ deploy:
 release:
 	.ci/release $(VERSION)
 
-# Run the demo, and draw it for the README.
+# Run the demo, and draw it for the quick start.
 picture:
 	go build -o bin/ ./cmd/selkie ./internal/tools/demosvg
 	bin/selkie demo | bin/demosvg >bin/demo.svg

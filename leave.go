@@ -97,6 +97,11 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 // not [Node.Ready] does not count as alone. Values of a map in [Config.Merge] need a member that
 // also has that map's merge function.
 //
+// Sync makes writes durable, not visible everywhere. Other members may still read the old value,
+// including the next holder of a lease, so a lease does not make a map consistent. Use the lease's
+// fencing token as a unique, growing number, make the work safe to repeat, or keep the data in a
+// database that checks the token.
+//
 // If the disk fails, the error has the reason. If the context ends before a member has confirmed
 // the writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before
 // the call always gives that error.

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"testing"
@@ -75,4 +76,15 @@ func TestCloseIsACrashAndLeaveIsNot(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestZoneOfAMember(t *testing.T) {
+	var member selkie.Member
+	text := `{"name":"web-1","addr":"10.0.0.1:7946","state":"alive","tags":{"zone":"a"}}`
+	if err := json.Unmarshal([]byte(text), &member); err != nil {
+		t.Fatal(err)
+	}
+	if zone, _ := member.Tag("zone"); zone != "a" || member.Name() != "web-1" {
+		t.Errorf("%v is in the zone %q", member, zone)
+	}
 }

@@ -27,7 +27,7 @@ func CheckWriteOption(name string) error {
 			"delete the key yourself, or register a service with a TTL", escape.Short(name))
 	case slices.Contains(conditionNames, plain):
 		return fmt.Errorf("%s is not supported, because a write to a map has no condition: "+
-			"hold a lease while you read and write the key", escape.Short(name))
+			"keep this key in a database, since not even a lease makes a map consistent", escape.Short(name))
 	}
 	return nil
 }
