@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"runtime"
 	"unicode/utf8"
 
 	"github.com/selkie-go/selkie"
@@ -47,10 +46,6 @@ func (s *shownEntry) set(e selkie.Entry) {
 // entryChunk is how many bytes of entries are collected for one write.
 const entryChunk = 2 << 10
 
-// entriesPerTurn is after how many entries a listing lets other goroutines run. The scheduler would
-// give each of hundreds of snapshots 10 ms at a time, for which renewals of leases cannot wait.
-const entriesPerTurn = 128
-
 // writeEntries writes entries with commas between them, after an opening text and before a closing
 // one. It encodes them in chunks, because the JSON is several times as large as the map.
 func writeEntries(w io.Writer, opening string, entries []selkie.Entry, closing string) error {
@@ -60,9 +55,6 @@ func writeEntries(w io.Writer, opening string, entries []selkie.Entry, closing s
 	for i, e := range entries {
 		if i > 0 {
 			chunk.WriteByte(',')
-		}
-		if i%entriesPerTurn == entriesPerTurn-1 {
-			runtime.Gosched()
 		}
 		shown.set(e)
 		if err := encoder.Encode(&shown); err != nil {
