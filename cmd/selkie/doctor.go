@@ -70,9 +70,10 @@ func (a *app) doctor(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// gatherEvidence asks the agent. A program that embeds a node, or an older agent, lacks some
-// routes.
-func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration, e *doctor.Evidence) (err error) {
+// gatherView replaces the evidence with what the agent itself knows. A program that embeds a node,
+// or an older agent, lacks some routes.
+func gatherView(ctx context.Context, c *client.Client, e *doctor.Evidence) (err error) {
+	*e = doctor.Evidence{}
 	if e.Self, err = c.Self(ctx); err != nil {
 		return err
 	}
@@ -110,7 +111,12 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	}
 	fetch(access.CheckKeys, http.MethodGet, "/api/v1/keys", &e.Keys)
 	e.Versions, err = c.Versions(ctx)
-	if err := cmp.Or(failure, err, gatherLeases(ctx, c, e)); err != nil {
+	return cmp.Or(failure, err, gatherLeases(ctx, c, e))
+}
+
+// gatherEvidence asks the agent, and through it all members.
+func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration, e *doctor.Evidence) error {
+	if err := gatherView(ctx, c, e); err != nil || e.IsFoca {
 		return err
 	}
 	var report access.Report
@@ -119,16 +125,23 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	asking.Go(func() { // A silent member then costs only one timeout.
 		accessErr = c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report)
 	})
-	e.Answers, err = surveyInTurn(ctx, c, timeout)
+	answers, hasWaited, err := surveyInTurn(ctx, c, timeout)
 	asking.Wait()
+	if err == nil && hasWaited { // A member may have gone down meanwhile, and the survey skips it.
+		err = gatherView(ctx, c, e)
+	}
+	e.Answers = answers
 	e.Access = report.Findings
-	e.IsAccessUnknown = !answered(accessErr)
+	e.IsAccessUnknown = accessErr != nil
 	e.NoteRefusal(accessErr, access.CheckKeys)
 	if !slices.ContainsFunc(report.Members, func(m access.Member) bool { return len(m.Retired)+len(m.Trust.Lists) > 0 }) {
 		// Nobody was shut out, so the members that are gone have missed no step.
 		e.Access = slices.DeleteFunc(e.Access, func(f access.Finding) bool { return f.Level == access.Skipped })
 	}
-	return cmp.Or(err, failure)
+	if statusOfRefusal(accessErr) != 0 {
+		return err
+	}
+	return cmp.Or(err, accessErr)
 }
 
 func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) error {
@@ -145,16 +158,20 @@ func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) err
 	return nil
 }
 
+// surveyWait is how long a command waits for the surveys of other readers.
+const surveyWait = 15 * time.Second
+
 // surveyInTurn waits for the survey of another reader, because an agent runs those one at a time.
-func surveyInTurn(ctx context.Context, c *client.Client, timeout time.Duration) ([]doctor.Answer, error) {
+func surveyInTurn(ctx context.Context, c *client.Client, timeout time.Duration) (answers []doctor.Answer, hasWaited bool, err error) {
 	began := time.Now()
 	for {
-		answers, err := surveyAll(ctx, c, timeout)
-		if statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > 2*answerTime {
-			return answers, err
+		answers, err = surveyAll(ctx, c, timeout)
+		if statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > surveyWait {
+			return answers, hasWaited, err
 		}
+		hasWaited = true
 		if err := chans.Sleep(ctx, time.Second/2); err != nil {
-			return nil, err
+			return nil, hasWaited, err
 		}
 	}
 }

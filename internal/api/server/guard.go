@@ -104,7 +104,11 @@ func (g *guard) admit(h http.Handler) http.Handler {
 			return
 		}
 		pattern := g.patternOf(r)
-		if needed, _ := LeastRole(pattern); role < needed {
+		needed, _ := LeastRole(pattern)
+		if pattern == "" {
+			needed = RoleRead // There is no such route, and a typo must not call for the admin token.
+		}
+		if role < needed {
 			g.refuseRole(w, r, role, needed)
 			return
 		}

@@ -19,13 +19,14 @@ type pool struct {
 
 // enter counts a request until the call of leave, unless it returns an error.
 //
-// Readers get half of the pool, and readers and applications together seven eighths. The rest is
-// for the operator and for metrics. Applications need more than the three quarters that may wait
-// for a lease, or no room would be left for renewals.
+// Readers get half of the pool, and readers and applications together seven eighths. Applications
+// need more than the three quarters that may wait for a lease, or no room would be left for
+// renewals. The rest is for the operator and for metrics, and a part of it for the operator alone.
 func (p *pool) enter(role Role) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	readShare, appShare := p.limit/2, p.limit*7/8
+	lesserShare := p.limit - p.limit/16
 	switch {
 	case p.running >= p.limit:
 		return p.refusal(p.limit, "")
@@ -33,6 +34,8 @@ func (p *pool) enter(role Role) error {
 		return p.refusal(readShare, " for the read token")
 	case (role == RoleRead || role == RoleApp) && p.byRole[RoleRead]+p.byRole[RoleApp] >= appShare:
 		return p.refusal(appShare, " for the read and app tokens")
+	case role < RoleAdmin && p.running-p.byRole[RoleAdmin] >= lesserShare:
+		return p.refusal(lesserShare, " without the admin token")
 	}
 	p.running++
 	p.byRole[role]++

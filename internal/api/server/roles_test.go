@@ -43,6 +43,7 @@ func TestReaderSendsOnlyDiagnosticQueriesAndReachesNoUnlistedRoute(t *testing.T)
 			query + `"reboot"}`:                          http.StatusForbidden,
 			"GET maps/unlisted":                          http.StatusForbidden,
 			"GET %6cog":                                  http.StatusForbidden,
+			"GET member":                                 http.StatusNotFound,
 			"HEAD members":                               http.StatusOK,
 		} {
 			assert.Equal(t, request, callAs(t.Context(), s, RoleRead, request).Code, want)
@@ -89,6 +90,15 @@ func TestLesserRolesLeaveRoomAndGetItBack(t *testing.T) {
 			assert.Equal(t, c.request+" at the end", running(c.pool), 0)
 		}
 	})
+}
+
+func TestMetricsTokenLeavesRoomForTheOperator(t *testing.T) {
+	p := &pool{limit: 128}
+	for range 200 {
+		p.enter(RoleMetrics)
+	}
+	assert.Equal(t, "scrapes", running(p), 120)
+	assert.Must(t, p.enter(RoleAdmin))
 }
 
 func TestRequestEndsIfItsTokenFallsToALowerRole(t *testing.T) {

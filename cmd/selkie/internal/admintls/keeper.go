@@ -69,7 +69,7 @@ func (k *Keeper) adopt(r reading) {
 	if r.err != nil || r.pair.equals(k.pair) {
 		return
 	}
-	if err := r.pair.checkTime(); err != nil && k.pair.checkTime() == nil {
+	if err := r.pair.checkLeaf(); err != nil && k.pair.checkLeaf() == nil {
 		k.failure = err
 		return
 	}

@@ -85,6 +85,10 @@ func TestRenewalIsUsedOnlyOnceItIsValid(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.issue(-time.Hour, -time.Minute).Write(filepath.Dir(r.files.Cert), r.ca)
 		r.want(r.first, "valid only from")
+		nameless := certtest.Member()
+		nameless.DNSNames = nil
+		r.ca.Issue(nameless).Write(filepath.Dir(r.files.Cert), r.ca)
+		r.want(r.first, "no subject alternative name")
 		early := r.issue(10*time.Second, time.Hour)
 		early.Write(filepath.Dir(r.files.Cert), r.ca)
 		r.want(r.first, "valid only from")

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -68,15 +69,22 @@ func newPair(cert, key *pemfile.File) (*Pair, error) {
 		return nil, err
 	}
 	warnings = append(warnings, cert.StrayBlocks(true, false)...)
-	leaf := chain[0]
+	if err := checkPurpose(chain[0]); err != nil {
+		warnings = append(warnings, fmt.Sprintf("%s: %v", cert.Path, err))
+	}
+	return &Pair{certificate: certificate, chain: chain, Warnings: warnings}, nil
+}
+
+// checkPurpose returns an error if a certificate cannot identify a server.
+func checkPurpose(leaf *x509.Certificate) error {
 	if len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 {
-		warnings = append(warnings, cert.Path+" has no subject alternative name, so clients will refuse it: issue it for the host in their URL")
+		return errors.New("the certificate has no subject alternative name, so clients refuse it: issue it for the host in their URL")
 	}
 	usages := leaf.ExtKeyUsage
 	if len(usages) > 0 && !slices.Contains(usages, x509.ExtKeyUsageServerAuth) && !slices.Contains(usages, x509.ExtKeyUsageAny) {
-		warnings = append(warnings, cert.Path+" is not for servers, so clients will refuse it: issue it with the extended key usage serverAuth")
+		return errors.New("the certificate is not for servers, so clients refuse it: issue it with the extended key usage serverAuth")
 	}
-	return &Pair{certificate: certificate, chain: chain, Warnings: warnings}, nil
+	return nil
 }
 
 func (p *Pair) firstToExpire() *x509.Certificate {
@@ -107,14 +115,14 @@ func (p *Pair) Trouble() string {
 	return ""
 }
 
-// checkTime returns an error if the server's own certificate is not valid now. Clients may have
+// checkLeaf returns an error if clients would refuse the server's own certificate now. They may have
 // later certificates of its CAs.
-func (p *Pair) checkTime() error {
+func (p *Pair) checkLeaf() error {
 	leaf, now := p.chain[0], time.Now()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
 		return fmt.Errorf("their certificate is valid only from %s to %s", stamp(leaf.NotBefore), stamp(leaf.NotAfter))
 	}
-	return nil
+	return checkPurpose(leaf)
 }
 
 func (p *Pair) equals(other *Pair) bool {

@@ -35,6 +35,7 @@ func TestLogOfChangesHasNoRenewalsSecretsOrForgedLines(t *testing.T) {
 				a.request(http.MethodPost, "/api/v1/leases/backup", `{"holder":"standby"}`)
 				a.request(http.MethodPost, "/api/v1/register", `{"service":"web","addr":"80","ttl_seconds":30}`)
 			}
+			a.request(http.MethodPost, "/api/v1/register", `{"service":"web","addr":"80","ttl_seconds":1}`)
 			a.request(http.MethodDelete, "/api/v1/leases/backup", claim)
 			a.request(http.MethodPost, "/api/v1/tags", `{"set":{"zone":"PRIVATE"}}`)
 			a.request(http.MethodPost, "/api/v1/keys/use", `{"id":"PRIVATE"}`)
@@ -42,7 +43,7 @@ func TestLogOfChangesHasNoRenewalsSecretsOrForgedLines(t *testing.T) {
 			synctest.Wait()
 			text := log.String()
 			wantTexts(t, text, "backup", "web", "zone", "192.0.2.1")
-			if strings.Count(text, "\n") != 6 || strings.ContainsAny(text, "\r\x1b\u2028") || strings.Contains(text, "PRIVATE") {
+			if strings.Count(text, "\n") != 7 || strings.ContainsAny(text, "\r\x1b\u2028") || strings.Contains(text, "PRIVATE") {
 				t.Errorf("the log is:\n%s", text)
 			}
 		})

@@ -61,11 +61,11 @@ func (r *registry) checkNotConfigured(key instanceKey) error {
 }
 
 // isRenewal reports whether registering an instance would only extend its time.
-func (r *registry) isRenewal(s selkie.Service) bool {
+func (r *registry) isRenewal(s selkie.Service, ttl time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old := r.instances[r.keyOf(s)]
-	return old != nil && old.failure == s.Failure && old.labels == s.Labels
+	return old != nil && old.failure == s.Failure && old.labels == s.Labels && old.ttl == ttl
 }
 
 // register adds or renews an instance. After an error nothing has changed.

@@ -30,10 +30,11 @@ func (g *agent) postRegister(ctx context.Context, req api.RegisterRequest) (any,
 	addr, err := servicetag.ParseAddr(req.Addr)
 	if err == nil {
 		s := selkie.Service{Name: req.Service, Addr: addr, Failure: servicetag.Cut(req.Failure), Labels: req.Labels}
-		if g.registry.isRenewal(s) {
+		ttl := time.Duration(req.TTLSeconds * float64(time.Second))
+		if g.registry.isRenewal(s, ttl) {
 			server.OmitChange(ctx)
 		}
-		err = g.registry.register(s, time.Duration(req.TTLSeconds*float64(time.Second)))
+		err = g.registry.register(s, ttl)
 	}
 	if !addr.Addr().IsValid() || addr.Addr().IsUnspecified() {
 		addr = netip.AddrPortFrom(g.node.Self().Addr().Addr(), addr.Port())
