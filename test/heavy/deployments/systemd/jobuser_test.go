@@ -27,7 +27,7 @@ var (
 func wantConfinedJob(t *testing.T, run func(script string) string) {
 	t.Helper()
 	const asJob = `user=$(stat -c %U /proc/$(systemctl show --value -p MainPID report))
-		setpriv --reuid $user --regid $user --init-groups env $(systemctl show --value -p Environment report) `
+		setpriv --reuid $user --regid $(id -g $user) --init-groups env $(systemctl show --value -p Environment report) `
 	run(asJob + "selkie members")
 	for command, want := range map[string]string{
 		"cat /etc/selkie/key":                        "permission denied",
