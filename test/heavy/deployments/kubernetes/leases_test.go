@@ -61,6 +61,14 @@ func (n *namespace) provideJob(script string) {
 	n.Run(`kubectl patch --local -f "$MANIFEST" -p '` + mount + `' -o yaml >patched; mv patched "$MANIFEST"`)
 }
 
+func (n *namespace) wantNoRestarts() {
+	n.t.Helper()
+	restarts := n.Run(`kubectl get pods -o jsonpath='{..restartCount}'`)
+	if strings.Trim(restarts, "0 ") != "" {
+		n.t.Errorf("containers have restarted: %s", restarts)
+	}
+}
+
 func TestJobUnderALeaseIsHandedOverAtOnce(t *testing.T) {
 	forEach(t, []workload{statefulSet, tlsSet}, func(t *testing.T, n *namespace) {
 		sink, lines := collectLines(t)
@@ -80,10 +88,7 @@ func TestJobUnderALeaseIsHandedOverAtOnce(t *testing.T) {
 			n.finishRollout()
 			runs = recipe.AwaitRuns(t, before+1, lines)
 			recipe.WantCleanHandovers(t, runs[before-1:])
-			restarts := n.Run(`kubectl get pods -o jsonpath='{..restartCount}'`)
-			if strings.Trim(restarts, "0 ") != "" {
-				t.Errorf("containers have restarted: %s", restarts)
-			}
+			n.wantNoRestarts()
 		}
 		for range 3 {
 			handOver(fmt.Sprint("kubectl delete pod ", runs[len(runs)-1].Place))

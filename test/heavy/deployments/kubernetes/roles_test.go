@@ -45,8 +45,14 @@ func (n *namespace) wantOnlyToken(p pod, token string) {
 	if n.runInJob(p, "cat /etc/selkie*/*") != token {
 		n.t.Errorf("the job does not have just its token: %s", n.runInJob(p, "ls /etc/selkie*"))
 	}
-	if keys := n.runInJob(p, `find / -path /proc -prune -o -path /sys -prune -o -name "*key" -print`); keys != "" {
-		n.t.Errorf("the job has the files %s", keys)
+	n.wantNoKeyOrSocket(p)
+}
+
+func (n *namespace) wantNoKeyOrSocket(p pod) {
+	n.t.Helper()
+	const search = `find / -path /proc -prune -o -path /sys -prune -o -name "*key" -print -o -type s -print`
+	if found := n.runInJob(p, search); found != "" {
+		n.t.Errorf("the job has the files %s", found)
 	}
 }
 
