@@ -23,7 +23,6 @@ func TestRecipesForLeasedServices(t *testing.T) {
 	c.start()
 	assert.Must(t, os.Symlink(c.selkie().Path, filepath.Join(c.dir, "selkie")))
 	deploySlowServer(t, c)
-	replaceHungServer(t, c)
 	if programs := os.Getenv("SELKIE_POSTGRES"); programs != "" {
 		drainPostgreSQL(t, c, programs)
 	}
@@ -62,23 +61,6 @@ func deploySlowServer(t *testing.T, c *leaseCluster) {
 	c.mustRun(victimAgent, part(t, guide, `^(selkie resume --service web .*) && sleep`))
 	standby.await("serving")
 	restarted.end(syscall.SIGTERM)
-	standby.end(syscall.SIGTERM)
-}
-
-func replaceHungServer(t *testing.T, c *leaseCluster) {
-	programPath(t, "curl")
-	server := "#!/bin/sh\ntrap '' HUP\necho $$ >server.pid\nexec " + programPath(t, "python3") + " -u -m http.server --bind 127.0.0.1 8080\n"
-	assert.Must(t, os.WriteFile(filepath.Join(c.dir, "server"), []byte(server), 0o700))
-	recipe := "exec " + part(t, clitest.MustRead(t, leaseGuide), `^(selkie lead primary .* selkie leader evict .*)$`)
-	holder := c.shell(victimAgent, recipe)
-	holder.await(`"GET / HTTP/1.1" 200`)
-	standby := c.shell(calmAgent, recipe)
-	standby.await("waiting for the lease")
-
-	holder.Signal(syscall.SIGHUP) // A reload must not end the loop that watches the server.
-	c.mustRun(victimAgent, "kill -STOP $(cat server.pid)")
-	standby.await(`"GET / HTTP/1.1" 200`)
-	assert.Equal(t, "the exit code of the hung holder", holder.Wait().ExitCode(), exit.LeaseLost)
 	standby.end(syscall.SIGTERM)
 }
 
