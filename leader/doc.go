@@ -1,5 +1,5 @@
 // Package leader puts exactly one member of a cluster in charge of a job, with named leases and
-// fencing tokens.
+// fencing tokens. Use it for leader election and distributed locks.
 //
 // One, three or five members are voters. They agree on the leases with etcd's Raft library, and
 // keep its log in a directory. Any member can hold a lease. All messages travel through the

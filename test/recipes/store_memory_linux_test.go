@@ -61,7 +61,7 @@ func measureStalledWatchers(s *selkieStore, counts []int) {
 				response, err := s.open(http.MethodGet, "?watch=batches", "")
 				assert.Must(s.b, err)
 				s.b.Cleanup(func() { response.Body.Close() })
-				responses = append(responses, response)
+				responses = append(responses, response) //nolint:bodyclose // The cleanup above closes it.
 			}
 			for _, response := range responses {
 				assert.Equal(s.b, "the snapshot has begun", isStreaming(response), true)
