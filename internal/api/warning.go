@@ -15,6 +15,7 @@ const (
 	WarningServices = "services"
 	WarningHandlers = "handlers"
 	WarningHandover = "handover"
+	WarningFailover = "failover"
 )
 
 // HandoverWarning says that the holder of a drained service is shutting down, which only its own

@@ -110,6 +110,7 @@ func TestOverdueHolderGivesWayOnlyToAFitStandby(t *testing.T) {
 			wantTexts(t, m.get("/api/v1/services"), "200 []")
 		}
 		wantTexts(t, b.get("/metrics"), `selkie_check_unfit{service="db"} 1`)
+		wantTexts(t, a.get("/metrics"), `selkie_check_unfit{service="db"} 0`)
 
 		b.fails.Store(false)
 		a.wantAfter(6*time.Second, true, failedForTenSeconds)
@@ -234,9 +235,11 @@ func TestGrantsCauseAtMostOneCheckASecondAndNoneAfterTheLease(t *testing.T) {
 
 func TestAgentWarnsOfAFailoverThatCannotWork(t *testing.T) {
 	withCheckedMachines(t, "db.failover=10s", func(t *testing.T, a, _ *checkedMachine) {
-		a.request(http.MethodPost, "/api/v1/leases/db", `{"holder":"h","services":{"db":"5433"}}`)
+		a.request(http.MethodPost, "/api/v1/leases/db", `{"holder":"h","services":{"db":"0.0.0.0:5433"}}`)
 		wantTexts(t, a.get("/api/v1/warnings"), "a lease names db=5433, but the check with the option failover is for db=5432")
 		time.Sleep(2 * time.Minute)
+		wantTexts(t, a.get("/api/v1/warnings"), "no job on this machine")
+		a.hold()
 		wantTexts(t, a.get("/api/v1/warnings"), "200 []")
 
 		for options, want := range map[string]int{

@@ -3,6 +3,7 @@ package agent
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 // leaseNotes is what a service remembers of those requests.
 type leaseNotes struct {
+	claimed    time.Time // The instance was configured then, or a request named it.
 	granted    time.Time // The latest holder got its lease then.
 	validUntil time.Time // Its latest renewal lasts until then.
 
@@ -23,8 +25,13 @@ type leaseNotes struct {
 	otherAt   time.Time
 }
 
+// claimTime is longer than the time between two requests of a holder or a standby.
+const claimTime = 2 * api.MaxLeaseWait
+
 // isMisnamed reports whether a holder or a standby that still runs has named another address.
-func (n leaseNotes) isMisnamed() bool { return time.Since(n.otherAt) < 2*api.MaxLeaseWait }
+func (n leaseNotes) isMisnamed() bool { return time.Since(n.otherAt) < claimTime }
+
+func (n leaseNotes) isHeld() bool { return time.Now().Before(n.validUntil) }
 
 // checkedAmong returns the claimed instances that have a check, in the order of the claim. It holds
 // the lock meanwhile.
@@ -76,15 +83,17 @@ func (s *serviceSet) isHolderStarting(key string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	service := s.services[key]
-	return service != nil && time.Now().Before(service.lease.validUntil) && time.Since(service.lease.granted) < retryTime
+	return service != nil && service.lease.isHeld() && time.Since(service.lease.granted) < retryTime
 }
 
-// noteClaim warns if a request names a service with the option failover, but none of its instances.
+// noteClaim takes any request for a lease. It warns if that names a service with the option
+// failover, but none of its instances.
 func (s *serviceSet) noteClaim(claimed []selkie.Service) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range claimed {
-		if s.find(keyOf(c)) != nil {
+		if service := s.find(keyOf(c)); service != nil {
+			service.lease.claimed = time.Now()
 			continue
 		}
 		for _, service := range s.services {
@@ -107,22 +116,28 @@ func (s *service) misnamedWarning() string {
 
 // addrText returns an address as --service takes it.
 func addrText(addr netip.AddrPort) string {
-	if !addr.Addr().IsValid() {
+	if !addr.Addr().IsValid() || addr.Addr().IsUnspecified() {
 		return fmt.Sprint(addr.Port())
 	}
 	return addr.String()
 }
 
-// misnamed returns the warnings of noteClaim that still hold.
-func (s *serviceSet) misnamed() (texts []string) {
+// failoverWarnings names the instances whose option failover finds no lease to move.
+func (s *serviceSet) failoverWarnings() (all []api.Warning) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, service := range s.services {
-		isMended := s.find(keyOf(selkie.Service{Name: service.name, Addr: service.lease.otherAddr})) != nil
-		if service.failover != 0 && service.lease.isMisnamed() && !isMended {
-			texts = append(texts, service.misnamedWarning())
+	for _, key := range slices.Sorted(maps.Keys(s.services)) {
+		service := s.services[key]
+		other := keyOf(selkie.Service{Name: service.name, Addr: service.lease.otherAddr})
+		switch {
+		case service.failover == 0:
+		case service.lease.isMisnamed() && s.find(other) == nil:
+			all = append(all, api.Warning{Kind: api.WarningFailover, Text: service.misnamedWarning()})
+		case time.Since(service.lease.claimed) >= claimTime:
+			text := fmt.Sprintf("%s=%s is offered only with a lease, and no job on this machine holds one or waits for one",
+				service.name, addrText(service.addr))
+			all = append(all, api.Warning{Kind: api.WarningFailover, Text: text})
 		}
 	}
-	slices.Sort(texts)
-	return texts
+	return all
 }

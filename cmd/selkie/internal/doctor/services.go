@@ -58,8 +58,8 @@ func services(e *Evidence) []Finding {
 			c := cmp.Or(kind, concern.ServiceFailing).With(text)
 			c.Remedy = cmp.Or(e.handoverRemedy(same), c.Remedy)
 			if lease := e.leaseOfFailing(same, members); lease != "" {
-				c.Remedy = "a failing server keeps its lease: mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over" +
-					", or wait if its check has the option failover"
+				c.Remedy = "a failing server keeps its lease while it starts, or without the option failover: " +
+					"mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over"
 			}
 			concerns = append(concerns, c)
 		}
