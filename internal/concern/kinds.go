@@ -127,7 +127,7 @@ var warningRemedies = map[string]string{
 	"drains":   "run 'selkie resume --service NAME', or the next instance will not be usable",
 	"services": "remove some tags or services",
 	"handlers": "look for 'event command failed' in the log, which has the handler's output",
-	"failover": "run 'selkie lead' here with the agent's name and address in --service, or remove the option failover",
+	"failover": "run 'selkie lead' here with the same --service as the agent has, or remove the option failover",
 	"handover": AwaitHolder(AnyLease),
 }
 

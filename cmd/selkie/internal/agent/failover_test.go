@@ -229,7 +229,7 @@ func TestGrantsCauseAtMostOneCheckASecondAndNoneAfterTheLease(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(25 * time.Second)
-		assert.AtMost(t, "runs", int(a.runs.Load()), 10)
+		assert.AtMost(t, "runs", int(a.runs.Load()), 5)
 	})
 }
 

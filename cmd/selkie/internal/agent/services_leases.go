@@ -77,6 +77,13 @@ func (s *serviceSet) noteHolder(claimed []selkie.Service, granted time.Time, val
 	}
 }
 
+// noteRelease takes the services of a lease that its holder releases.
+func (s *serviceSet) noteRelease(claimed []selkie.Service) {
+	for service := range s.checkedAmong(claimed) {
+		service.lease.validUntil = time.Time{}
+	}
+}
+
 // isHolderStarting reports whether a service's lease is still held, and was granted within
 // retryTime.
 func (s *serviceSet) isHolderStarting(key string) bool {
