@@ -107,6 +107,8 @@ func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 		// Only agents judge the health of the cluster. Without that metric, the last alert never
 		// fires.
 		rules = strings.ReplaceAll(rules, "max by (job, area) (selkie_health_level) == 3", "")
+		// Only agents have an HTTPS endpoint, so its alert never fires for a program.
+		rules = strings.ReplaceAll(rules, "selkie_admin_certificate_expiry_seconds - time() < 7 * 86400 and selkie_admin_certificate_overdue > 0", "")
 		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(rules, -1)
 		if len(names) == 0 {
 			t.Errorf("%s has no metric", file)
