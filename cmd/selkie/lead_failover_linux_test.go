@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -23,9 +23,8 @@ func startFailoverRecipe(t *testing.T, heading string) *redisCluster {
 	t.Helper()
 	recipe := readFailoverRecipe(t, heading)
 	assert.Equal(t, "the option failover", part(t, recipe.settings, `failover=(\w+)`), "10s")
-	if os.Getenv("SELKIE_REDIS") == "" {
-		t.Skip("this takes minutes: set SELKIE_REDIS=1, as .ci/leases does")
-	}
+	long.Only(t) // This takes minutes. Only .ci/leases runs tests that are both long and real.
+	skipUnlessReal(t)
 	return startRedisCluster(t, recipe)
 }
 
