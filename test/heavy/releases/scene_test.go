@@ -183,9 +183,9 @@ func (s *scene) awaitOutput(p *agenttest.Process, text string) {
 // nobody stands for no agent.
 const nobody = -1
 
-// awaitPrimary waits until the first agent lists only agent i as an endpoint of the service
-// "primary". If that never happens, the scene goes on, so that the table shows what did.
-func (s *scene) awaitPrimary(i int) {
+// awaitEndpoint waits until the first agent lists only agent i as an endpoint of a service.
+// If that never happens, the scene goes on, so that the table shows what did.
+func (s *scene) awaitEndpoint(service string, i int) {
 	want := "[]"
 	if i != nobody {
 		want = fmt.Sprintf("[{%s true}]", s.agent(i).Name)
@@ -195,7 +195,7 @@ func (s *scene) awaitPrimary(i int) {
 			Member string
 			Usable bool
 		}
-		err := s.agent(0).Get("/api/v1/services/primary", &endpoints)
+		err := s.agent(0).Get("/api/v1/services/"+service, &endpoints)
 		if err == nil && fmt.Sprint(endpoints) == want {
 			return
 		}

@@ -109,7 +109,7 @@ func leaseThroughRestartAndDrain(s *scene) {
 	s.formCluster(3, "--voters=agent0", "--lease-ttl=30s") // The lease outlasts a slow restart.
 
 	first := s.lead(holder)
-	s.awaitPrimary(holder)
+	s.awaitEndpoint("primary", holder)
 	second := s.lead(standby)
 	s.awaitOutput(second, "waiting")
 	jobs := []question{jobQuestion("first", first), jobQuestion("second", second)}
@@ -118,16 +118,17 @@ func leaseThroughRestartAndDrain(s *scene) {
 
 	s.restart(holder)
 	s.cluster.AwaitAlive()
-	s.awaitPrimary(holder)
+	s.awaitEndpoint("primary", holder)
 	s.ask("restarted", questions)
 
 	s.run(holder, "drain")
-	s.awaitPrimary(standby)
+	s.awaitEndpoint("primary", standby)
 	s.ask("drained", questions)
 
 	s.run(holder, "resume")
+	s.awaitEndpoint("s1", holder) // Until then, the health report warns of this service.
 	second.Signal(syscall.SIGTERM)
 	second.Wait()
-	s.awaitPrimary(nobody)
+	s.awaitEndpoint("primary", nobody)
 	s.ask("released", questions)
 }
