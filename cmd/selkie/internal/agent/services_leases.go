@@ -77,8 +77,8 @@ func (s *serviceSet) noteHolder(claimed []selkie.Service, granted time.Time, val
 	}
 }
 
-// noteRelease takes the services of a lease that its holder releases.
-func (s *serviceSet) noteRelease(claimed []selkie.Service) {
+// noteEnd takes the services of a lease that its holder has released or lost.
+func (s *serviceSet) noteEnd(claimed []selkie.Service) {
 	for service := range s.checkedAmong(claimed) {
 		service.lease.validUntil = time.Time{}
 	}

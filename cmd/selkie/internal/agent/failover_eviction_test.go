@@ -1,0 +1,54 @@
+package agent
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+// evict begins an eviction, and lets the holder learn of it by a renewal.
+func (m *checkedMachine) evict(claim client.Claim) {
+	m.t.Helper()
+	go func() {
+		_, _ = m.api.Evict(m.t.Context(), claim.Lease) // This waits until the lease has ended.
+	}()
+	time.Sleep(time.Second)
+	_, err := m.api.AcquireClaim(m.t.Context(), claim, 0)
+	wantStatus(m.t, err, http.StatusGone, "evicted")
+}
+
+func TestEvictedHolderIsAStandbyAsSoonAsItIsTold(t *testing.T) {
+	withCheckedMachines(t, "db.interval=10s db.failures=1 db.failover=20s", func(t *testing.T, a, _ *checkedMachine) {
+		claim := a.claim()
+		claim.TTL = 30 * time.Second
+		_, err := a.api.AcquireClaim(t.Context(), claim, 0)
+		assert.Must(t, err)
+		a.fails.Store(true)
+		time.Sleep(11 * time.Second)
+		_, err = a.api.AcquireClaim(t.Context(), claim, 0)
+		assert.Must(t, err)
+		wantTexts(t, a.get("/metrics"), `selkie_check_unfit{service="db"} 0`)
+
+		a.evict(claim)
+		wantTexts(t, a.get("/metrics"), `selkie_check_unfit{service="db"} 1`)
+	})
+}
+
+func TestEvictionEndsTheExtraChecksOfANewHolder(t *testing.T) {
+	withCheckedMachines(t, "db.interval=30s db.failures=1", func(t *testing.T, a, _ *checkedMachine) {
+		a.fails.Store(true)
+		time.Sleep(35 * time.Second)
+		claim := a.claim()
+		claim.TTL = 30 * time.Second
+		_, err := a.api.AcquireClaim(t.Context(), claim, 0)
+		assert.Must(t, err)
+
+		a.evict(claim)
+		a.runs.Store(0)
+		time.Sleep(20 * time.Second)
+		assert.AtMost(t, "runs after the eviction", int(a.runs.Load()), 1)
+	})
+}
