@@ -22,6 +22,9 @@
 // the token with each write, and let the receiver refuse tokens that are smaller than the greatest
 // one it has seen.
 //
+// A lease does not make a [selkie.Map] consistent: the next holder can read an old value, even
+// after [selkie.Node.Sync].
+//
 // To spread many work items over all members, where two owners for a moment do no harm, use
 // [selkie.Node.Owners] instead.
 package leader

@@ -3,8 +3,8 @@
 //	prometheus.MustRegister(prom.NewCollector(node))
 //
 // The metrics are those of the agent, so the dashboard and the alerts in deploy/ work for any
-// program. docs/reference/cli.md lists them. It is a module of its own, so that selkie itself has
-// no dependencies.
+// program. docs/reference/metrics.md lists them. It is a module of its own, so that selkie itself
+// has no dependencies.
 package prom
 
 import (
