@@ -56,6 +56,7 @@ func (r *PlanRun) settle() {
 	w.Run(r.plan.setBack())
 	r.cutOff()
 	w.dropLate(2 * p.bounds.slow.Period)
+	w.healTimers(p.healed)
 	if r.plan.Restart {
 		for _, n := range w.nodes {
 			if p.healed.Has(n.number) && !n.takesPart() {
