@@ -112,6 +112,9 @@ func checkLoaded(t *testing.T, s *Store) {
 		assert.Must(t, err)
 	}
 	assert.Must(t, s.Reset(s.Identity(), snapshot))
+	// Save writes no commit index by itself, so let the state arrive with a change of the vote.
+	earlier := &pb.HardState{Term: new(rd.GetTerm()), Vote: new(rd.GetVote() + 1), Commit: new(first)}
+	assert.Must(t, s.Save(raft.Ready{HardState: earlier, MustSync: true}))
 	assert.Must(t, s.Save(rd))
 	again, err := reload(s)
 	assert.Must(t, err)
