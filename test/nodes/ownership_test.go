@@ -336,15 +336,57 @@ func TestReturnFromAPartitionIsAMoveFromTheOwnerOnTheOtherSide(t *testing.T) {
 // Otherwise one member with a bad network would make the whole cluster load all its keys again.
 func TestReturnOfOneMemberMovesOnlyItsOwnKeysAtTheOthers(t *testing.T) {
 	t.Parallel()
-	nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-		at, seen := nodes[4].Self().Addr(), recordSnapshots(nodes[0].WatchOwners(t.Context()))
-		cutWhere(network, func(from, to netip.AddrPort) bool { return from == at || to == at })
-		time.Sleep(2 * time.Minute)
-		since := seen.countNew() - 1
+	for _, size := range []int{3, 5} {
+		nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+			at, seen := nodes[size-1].Self().Addr(), recordSnapshots(nodes[0].WatchOwners(t.Context()))
+			cutWhere(network, func(from, to netip.AddrPort) bool { return from == at || to == at })
+			time.Sleep(2 * time.Minute)
+			since := seen.countNew() - 1
+			cutWhere(network, nil)
+			time.Sleep(2 * time.Minute)
+			for _, key := range someKeys() {
+				assert.Equal(t, "source of "+key, seen.lastSource(since, key), netip.AddrPort{})
+			}
+		})
+	}
+}
+
+func TestBothMembersOfAPairRegainTheirKeysAfterAPartition(t *testing.T) {
+	t.Parallel()
+	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		var seen []*snapshots
+		for _, n := range nodes {
+			seen = append(seen, recordSnapshots(n.WatchOwners(t.Context())))
+		}
+		cutWhere(network, func(_, _ netip.AddrPort) bool { return true })
+		time.Sleep(time.Minute)
+		since := []int{seen[0].countNew() - 1, seen[1].countNew() - 1}
 		cutWhere(network, nil)
-		time.Sleep(2 * time.Minute)
-		for _, key := range someKeys() {
-			assert.Equal(t, "source of "+key, seen.lastSource(since, key), netip.AddrPort{})
+		time.Sleep(time.Minute)
+		for i, n := range nodes {
+			for _, key := range someKeys() {
+				if n.Owners(key, 1)[0].Self {
+					assert.Equal(t, "source of "+key, seen[i].lastSource(since[i], key), nodes[1-i].Self().Addr())
+				}
+			}
 		}
 	})
+}
+
+func TestRefutedSuspicionMovesKeysOnlyInAPair(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{2, 3} {
+		nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+			n := nodes[size-1]
+			at := n.Self().Addr()
+			seen := recordSnapshots(n.WatchOwners(t.Context()))
+			seen.countNew()
+			cutWhere(network, func(from, to netip.AddrPort) bool { return from == at || to == at })
+			time.Sleep(3500 * time.Millisecond)
+			cutWhere(network, nil)
+			time.Sleep(time.Minute)
+			assert.Equal(t, "it has refuted a suspicion", n.Self().Incarnation > 0, true)
+			assert.Equal(t, fmt.Sprint("keys have moved among ", size), seen.countNew() > 0, size == 2)
+		})
+	}
 }
