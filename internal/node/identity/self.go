@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -198,49 +197,4 @@ func FirstID(at netip.AddrPort, wire loop.Wire, now time.Time, savedGeneration u
 		}
 	}
 	return id, nil
-}
-
-type endedGeneration struct {
-	generation uint64
-	at         time.Time
-}
-
-// endedGenerations are the last generations of nodes that this process closed, by address. A
-// generation is a moment of the clock, in seconds for foca. A node that starts again within the
-// same moment gets the next generation.
-type endedGenerations struct {
-	mu    sync.Mutex
-	last  map[swim.Addr]endedGeneration
-	added time.Time // added is when the latest entry was added.
-}
-
-var endedNodes = endedGenerations{last: make(map[swim.Addr]endedGeneration)}
-
-const (
-	// After endedMemory the clock is past the generation.
-	endedMemory = time.Second
-	// Beyond maxEnded all are forgotten.
-	maxEnded = 1 << 12
-)
-
-// add notes that a node was closed.
-func (e *endedGenerations) add(id swim.ID) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if len(e.last) >= maxEnded || time.Since(e.added) > endedMemory {
-		e.last = make(map[swim.Addr]endedGeneration) // A cleared map would keep its memory.
-	}
-	e.added = time.Now().Round(0)
-	e.last[id.Addr()] = endedGeneration{id.Generation(), time.Now().Round(0)}
-}
-
-// latest returns the generation of the node that has just ended at an address, or 0.
-func (e *endedGenerations) latest(at swim.Addr) uint64 {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	before := e.last[at]
-	if since := time.Now().Round(0).Sub(before.at); since < 0 || since > endedMemory {
-		return 0
-	}
-	return before.generation
 }

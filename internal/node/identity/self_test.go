@@ -27,44 +27,13 @@ func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
 	assert.Equal(t, "zone", parttest.AddrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
 }
 
-func TestEndedGenerationCountsOnlyForAMoment(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for age, want := range map[time.Duration]uint64{-1: 0, 0: 7, endedMemory: 7, endedMemory + 1: 0} {
-			e := endedGenerations{last: map[swim.Addr]endedGeneration{parttest.Ann.Addr(): {7, time.Now().Add(-age)}}}
-			assert.Equal(t, age.String(), e.latest(parttest.Ann.Addr()), want)
-		}
-	})
-}
-
-func TestEndedGenerationsAreBoundedAndForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := endedGenerations{last: make(map[swim.Addr]endedGeneration)}
-		for i := range maxEnded + 10 {
-			e.add(parttest.ScatteredID(i))
-		}
-		if len(e.last) != 10 {
-			t.Errorf("%d are remembered", len(e.last))
-		}
-		id := parttest.ScatteredID(maxEnded + 1)
-		if got := e.latest(id.Addr()); got != id.Generation() {
-			t.Errorf("at once: %d, and it was %v", got, id)
-		}
-		time.Sleep(endedMemory + 1)
-		if got := e.latest(id.Addr()); got != 0 {
-			t.Errorf("later: %d", got)
-		}
-		e.add(id)
-		assert.Equal(t, "remembered after the next one", len(e.last), 1)
-	})
-}
-
 // TestFirstGenerationFollowsTheNodeBefore at the same address, unless that counted generations in
 // other units.
 func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		at, now := netip.MustParseAddrPort("10.3.3.3:1"), time.Now()
+		now := time.Now()
 		clock := loop.Compact.Generation(now)
-		for _, test := range []struct {
+		for i, test := range []struct {
 			wire         loop.Wire
 			ended, saved uint64
 			want         uint64
@@ -76,6 +45,7 @@ func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
 			{loop.Compact, clock, math.MaxUint64, clock + 1},
 			{loop.Foca, clock, 0, loop.Foca.Generation(now)},
 		} {
+			at := netip.AddrPortFrom(netip.MustParseAddr("10.3.3.3"), uint16(1+i))
 			before, err := swim.NewID(at, test.ended)
 			if err != nil {
 				t.Fatal(err)
