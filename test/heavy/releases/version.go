@@ -29,6 +29,7 @@ var Releases = []*Version{
 	{Name: "5addad0a"}, // 0.6.0
 	{Name: "f488dd33"}, // 0.7.0
 	{Name: "10905273"}, // 0.8.0
+	{Name: "14a4973b"}, // 0.9.0
 }
 
 // Current is the working tree, with changes that are not committed.
