@@ -40,6 +40,7 @@ func TestReleasedExportsAreImportedWhole(t *testing.T) {
 			{release: "5addad0a", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "f488dd33", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "10905273", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
+			{release: "14a4973b", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 		} {
 			for _, format := range sample.formats {
 				name := sample.release + "-" + format

@@ -19,7 +19,7 @@ import (
 )
 
 // releasesWithServices are the releases whose samples have services, TLS and a drain.
-var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273"}
+var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b"}
 
 func releasedFile(t *testing.T, release, name string) []byte {
 	t.Helper()
@@ -66,6 +66,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"10905273", "keys-dropped", "f808b11f 7545fd23", "f808b11f 7545fd23", [2]string{"2027-01-02", "2027-01-03"}},
 		{"10905273", "keys-none", "none 7545fd23", "none 7545fd23", [2]string{"2027-01-03", "2027-01-04"}},
 		{"10905273", "keys-none-retired", "7545fd23 none", "7545fd23", [2]string{"2027-01-03", "2027-01-04"}},
+		{"14a4973b", "keys", "944f73b5 48ec2923 3e8c54de", "944f73b5 48ec2923", [2]string{"2027-01-03", "2027-01-04"}},
+		{"14a4973b", "keys-dropped", "944f73b5 48ec2923", "944f73b5 48ec2923", [2]string{"2027-01-02", "2027-01-03"}},
+		{"14a4973b", "keys-none", "none 48ec2923", "none 48ec2923", [2]string{"2027-01-03", "2027-01-04"}},
+		{"14a4973b", "keys-none-retired", "48ec2923 none", "48ec2923", [2]string{"2027-01-03", "2027-01-04"}},
 	} {
 		text := releasedFile(t, sample.release, sample.name)
 		f, err := readKeyFile(clitest.PrivateFile(t, "keys", text), false)
@@ -108,6 +112,10 @@ var releasedDrops = map[string]struct {
 	"10905273": {
 		kept:    []string{"f808b11f", "7545fd23"},
 		dropped: map[string]string{"e1bd475a": "2027-01-02 13:49:53", "785cad2a": "2027-01-02 13:49:50"},
+	},
+	"14a4973b": {
+		kept:    []string{"944f73b5", "48ec2923"},
+		dropped: map[string]string{"3e8c54de": "2027-01-02 23:47:08", "95076d74": "2027-01-02 23:47:05"},
 	},
 }
 
@@ -172,7 +180,12 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		check=[web=http://127.0.0.1:27950/livez,db=exec=true,` +
 		`api:8081=https://127.0.0.1:8081/,api:8082=https://127.0.0.1:8082/]
 		check-option=[web.interval=5s,db.timeout=1s,db.standby=true,api.failures=4,` +
-		`api:8081.skip-verify=true,api:8082.server-name=api.example.com,api:8082.ca-file=ca.crt]`
+		`api:8081.skip-verify=true,api:8082.server-name=api.example.com,api:8082.ca-file=ca.crt] `
+	const since09 = `admin=https://127.0.0.1:27950 admin-tls-cert=admin.crt admin-tls-key=admin.key
+		read-token-file=read-token app-token-file=app-token log-changes=true
+		check-option=[web.interval=5s,db.timeout=1s,db.standby=true,api.failures=4,` +
+		`api:8081.skip-verify=true,api:8082.server-name=api.example.com,api:8082.ca-file=ca.crt,` +
+		`db.failover=10s,db.start-time=2m]`
 	for release, all := range map[string]string{
 		"b2bd704":  both,
 		"dc9418c":  both + since02,
@@ -182,6 +195,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		"5addad0a": both + since02 + since03 + since04 + since05 + since06,
 		"f488dd33": both + since02 + since03 + since04 + since05 + since06,
 		"10905273": both + since02 + since03 + since04 + since05 + since06,
+		"14a4973b": both + since02 + since03 + since04 + since05 + since06 + since09,
 	} {
 		s, err := load(t, nil, nil, string(releasedFile(t, release, "agent.toml")))
 		if err != nil {
@@ -218,6 +232,12 @@ func TestReleasedConfigFileHasItsLabelsAndCheckOptions(t *testing.T) {
 	assert.Equal(t, "standby", offers["db"].isStandby, true)
 }
 
+func TestReleasedConfigFileHasItsFailover(t *testing.T) {
+	db := wantValidConfig(t, "14a4973b")["db"]
+	assert.Equal(t, "failover", db.failover, 10*time.Second)
+	assert.Equal(t, "start-time", db.startTime, 2*time.Minute)
+}
+
 // wantValidConfig validates the settings of a release, and returns their services.
 func wantValidConfig(t *testing.T, release string) map[string]offer {
 	config, keys := releasedFile(t, release, "agent.toml"), releasedFile(t, release, "keys")
@@ -229,6 +249,8 @@ func wantValidConfig(t *testing.T, release string) map[string]offer {
 	for name, text := range map[string][]byte{
 		"keys": keys, "token": []byte("secret"), "metrics-token": []byte("another"),
 		"tls.crt": member.PEM(), "tls.key": member.KeyPEM(), "ca.crt": ca.PEM(),
+		"read-token": []byte("third"), "app-token": []byte("fourth"),
+		"admin.crt": member.PEM(), "admin.key": member.KeyPEM(),
 	} {
 		if err := os.WriteFile(name, text, 0o600); err != nil {
 			t.Fatal(err)
@@ -260,7 +282,7 @@ func TestReleasedDrainOpens(t *testing.T) {
 }
 
 func TestReleasedDrainOfAServiceOpens(t *testing.T) {
-	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273"} {
+	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b"} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", releasedFile(t, release, "drain-web")))
 		var p plan
 		assert.Must(t, newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
@@ -278,6 +300,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "5addad0a", soonAfter: "2027-01-01 00:46:45", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "f488dd33", soonAfter: "2027-01-01 22:11:13", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "10905273", soonAfter: "2027-01-02 13:50:00", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "14a4973b", soonAfter: "2027-01-02 23:47:13", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := releasedFile(t, sample.release, "restart")
@@ -310,19 +333,36 @@ func wantWholeHandover(t *testing.T, file []byte, now time.Time, webLabels, apiL
 }
 
 func TestReleasedRestartFileHasItsLease(t *testing.T) {
-	dir := filepath.Dir(clitest.PrivateFile(t, "restart", releasedFile(t, "10905273", "restart")))
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(parseTime(t, "2027-01-02 13:50:00")))
-		h, err := loadHandover(dir)
-		assert.Must(t, err)
-		assert.Equal(t, "leases", h.Leased, []savedLease{{
-			Lease:    "job",
-			Holder:   "vm:14180:ujkhgur4in secret=ZLTBMHMKKTHCEL5SY5WW",
-			Token:    1798897780702011,
-			Expires:  parseTime(t, "2027-01-02 13:50:19.829262199"),
-			Services: []savedService{{Name: "primary", Addr: "0.0.0.0:8083"}},
-		}})
-	})
+	for _, sample := range []struct {
+		release, soonAfter string
+		holder, expires    string
+		token              uint64
+	}{
+		{
+			release: "10905273", soonAfter: "2027-01-02 13:50:00",
+			holder: "vm:14180:ujkhgur4in secret=ZLTBMHMKKTHCEL5SY5WW",
+			token:  1798897780702011, expires: "2027-01-02 13:50:19.829262199",
+		},
+		{
+			release: "14a4973b", soonAfter: "2027-01-02 23:47:13",
+			holder: "vm:13607:6cigci3q3o secret=FEMCGSP4V662YOJJLF2I",
+			token:  1798933625761338, expires: "2027-01-02 23:47:15.87433089",
+		},
+	} {
+		dir := filepath.Dir(clitest.PrivateFile(t, "restart", releasedFile(t, sample.release, "restart")))
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(parseTime(t, sample.soonAfter)))
+			h, err := loadHandover(dir)
+			assert.Must(t, err)
+			assert.Equal(t, "leases of "+sample.release, h.Leased, []savedLease{{
+				Lease:    "job",
+				Holder:   sample.holder,
+				Token:    sample.token,
+				Expires:  parseTime(t, sample.expires),
+				Services: []savedService{{Name: "primary", Addr: "0.0.0.0:8083"}},
+			}})
+		})
+	}
 }
 
 func TestReleasedHistoryOpens(t *testing.T) {
@@ -334,6 +374,7 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"5addad0a": "2027-01-02",
 		"f488dd33": "2027-01-02",
 		"10905273": "2027-01-03",
+		"14a4973b": "2027-01-03",
 	} {
 		soonAfter := parseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, releasedFile(t, release, "history"), soonAfter) })
