@@ -33,6 +33,12 @@ the least of the agent's tokens that it needs:
   app     also lead, register, writes to maps, and the drain of a service
   admin   everything else; a socket needs no token, and allows everything
 
+When the agent revokes the token, a command that keeps running reads its token file again. It goes
+on if the file has a new token, so change a client's copy of the file before the agent's. This holds
+for watch, map watch, services --watch, top, see, wait, ping, map import and lead. A stream begins
+anew: watch prints a snapshot in place of missed events, and watch --log can miss lines. If the file
+has no valid new token, only lead and see keep trying.
+
 Over HTTPS, commands trust the CAs in the file of --admin-tls-ca or SELKIE_ADMIN_TLS_CA, or
 else those of the system. The host in the URL must be a name in the agent's certificate.`
 

@@ -15,7 +15,6 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/lead"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/servicetag"
@@ -147,7 +146,7 @@ func (l *agentLease) Name() string { return escape.Quote(l.claim.Lease) }
 func (l *agentLease) Acquire(ctx context.Context, wait time.Duration) (g client.Grant, err error) {
 	ctx, cancel := withTimeout(ctx, wait+answerTime)
 	defer cancel()
-	err = l.call(ctx, func(c *client.Client) (err error) {
+	err = l.call(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		g, err = c.AcquireClaim(ctx, l.claim, wait)
 		return err
 	})
@@ -155,35 +154,20 @@ func (l *agentLease) Acquire(ctx context.Context, wait time.Duration) (g client.
 }
 
 func (l *agentLease) Release(ctx context.Context) error {
-	return l.call(ctx, func(c *client.Client) error { return c.ReleaseClaim(ctx, l.claim) })
+	return l.call(ctx, func(ctx context.Context, c *client.Client) error { return c.ReleaseClaim(ctx, l.claim) })
 }
 
-// call makes a request. If the agent refuses the admin token, call reads it again, because a lease
-// may be held for longer than a token lasts.
-func (l *agentLease) call(ctx context.Context, request func(*client.Client) error) error {
+// call makes a request. The holder's name lets the agent recognise one that is repeated.
+func (l *agentLease) call(ctx context.Context, request func(context.Context, *client.Client) error) error {
 	r, err := l.app.dial()
 	if err != nil {
 		return err
 	}
-	err = request(r.Client)
-	if statusOfRefusal(err) == http.StatusUnauthorized && l.answered && l.canRereadToken() {
-		if fresh, errToken := l.app.overHTTP(r.name); errToken == nil {
-			l.app.remote = fresh
-			err = request(fresh.Client)
-		}
-	}
-	if err != nil {
+	if err := request(repeatable(ctx), r.Client); err != nil {
 		return l.explain(ctx, r, err)
 	}
 	l.answered = true
 	return nil
-}
-
-// canRereadToken reports whether a new admin token can arrive. One from the environment or from a
-// pipe never changes.
-func (l *agentLease) canRereadToken() bool {
-	path := l.app.tokenPath()
-	return path != "" && !safefile.IsStream(path)
 }
 
 // explain returns an error for people, which is a refusal if it is worth another try.
@@ -203,7 +187,7 @@ func (l *agentLease) explain(ctx context.Context, r *remote, err error) error {
 		return exit.Errorf(exit.Usage, "%w", explained)
 	case status == http.StatusNotFound:
 		return r.explain(ctx, tooOld(ctx, r.Client, err, "for leases"))
-	case status == http.StatusUnauthorized && !l.canRereadToken():
+	case status == http.StatusUnauthorized && r.tokenFile == nil:
 		return explained
 	case l.answered:
 		return &lead.Refusal{Reason: explained.Error()}

@@ -114,13 +114,15 @@ func (a *app) listEntries(ctx context.Context, name string, mustBeComplete bool)
 // readAndWarn calls read, and warns if the listing that it gets may be incomplete.
 func (a *app) readAndWarn(ctx context.Context, read func() error) error {
 	wasIncomplete := a.whyIncomplete(ctx) != ""
-	if err := read(); err != nil || !wasIncomplete {
+	if err := read(); err != nil {
 		return err
 	}
-	if a.whyIncomplete(ctx) == "" {
+	switch {
+	case a.whyIncomplete(ctx) != "": // If it knew its cluster before, it has restarted since.
+		a.warn(incompleteWarning)
+	case wasIncomplete:
 		return read() // The agent has found its cluster, either before or after it listed the maps.
 	}
-	a.warn(incompleteWarning)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -9,14 +10,17 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api/describe"
 )
 
 const reconnectHelp = "keep trying if the agent is gone, instead of exiting"
 
 // follow returns the values of a stream of the agent, and at its end an error for people. If it
 // reconnects, it says each new reason for an interruption on standard error, and calls interrupted.
+// Otherwise it does so only when the token changes.
 func follow[T any](ctx context.Context, a *app, open func(*remote) iter.Seq2[T, error], reconnects bool, interrupted func()) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T
@@ -26,8 +30,15 @@ func follow[T any](ctx context.Context, a *app, open func(*remote) iter.Seq2[T, 
 			return
 		}
 		stream := open(from)
-		if reconnects {
+		switch {
+		case reconnects:
 			stream = client.Reconnect(ctx, stream)
+		case from.tokenFile != nil:
+			reopen := func() iter.Seq2[T, error] { return open(from) }
+			stream = acrossTokens(ctx, from.tokenFile, reopen, func() {
+				a.say("selkie: the token has changed; connecting again")
+				interrupted()
+			})
 		}
 		var failure error
 		var said string
@@ -88,6 +99,9 @@ func needingBatches(stream iter.Seq2[client.Batch, error]) iter.Seq2[client.Batc
 	}
 }
 
+// exactKey returns the key of an entry, even if it is not valid UTF-8.
+func exactKey(e client.Entry) string { return cmp.Or(string(e.KeyBytes), e.Key) }
+
 // A mapDigest has the keys of a map, with the hashes of their values.
 type mapDigest map[string][sha256.Size]byte
 
@@ -96,22 +110,23 @@ func (d mapDigest) update(batch client.Batch) (changes []client.Entry) {
 	if batch.Snapshot {
 		deleted := maps.Clone(d)
 		for _, e := range batch.Entries {
-			delete(deleted, e.Key)
+			delete(deleted, exactKey(e))
 		}
 		for _, key := range slices.Sorted(maps.Keys(deleted)) {
 			delete(d, key)
-			changes = append(changes, client.Entry{Key: key, Deleted: true})
+			changes = append(changes, describe.Entry(selkie.Entry{Key: key}))
 		}
 	}
 	for _, e := range batch.Entries {
+		key := exactKey(e)
 		hash := sha256.Sum256(e.Value)
 		switch {
 		case e.Deleted:
-			delete(d, e.Key)
-		case d[e.Key] == hash:
+			delete(d, key)
+		case d[key] == hash:
 			continue
 		default:
-			d[e.Key] = hash
+			d[key] = hash
 		}
 		changes = append(changes, e)
 	}

@@ -90,3 +90,13 @@ func TestDigestOfAMapReturnsOnlyChanges(t *testing.T) {
 		assert.Equal(t, fmt.Sprint("step ", i), digest.update(client.Batch{Snapshot: step.isSnapshot, Entries: step.entries}), step.want)
 	}
 }
+
+func TestDigestOfAMapKeepsBinaryKeysApart(t *testing.T) {
+	first := client.Entry{Key: "\ufffd", KeyBytes: []byte{0xfe}}
+	second := client.Entry{Key: "\ufffd", KeyBytes: []byte{0xff}}
+	digest := make(mapDigest)
+	both := []client.Entry{first, second}
+	assert.Equal(t, "the first snapshot", digest.update(client.Batch{Snapshot: true, Entries: both}), both)
+	second.Deleted = true
+	assert.Equal(t, "the next one", digest.update(client.Batch{Snapshot: true, Entries: both[:1]}), []client.Entry{second})
+}

@@ -63,8 +63,13 @@ func (a *app) wait(ctx context.Context, w *waiter) error {
 	limited, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	failed := exit.Errorf(exit.Unreachable, "the agent did not answer within %v", w.timeout)
+	var agent *remote
 	for {
-		agent, err := a.findAgent(limited)
+		var err error
+		// A socket is searched for anew. A URL keeps its remote, which follows the token by itself.
+		if agent == nil || agent.path != "" {
+			agent, err = a.findAgent(limited)
+		}
 		if err == nil {
 			err = w.await(limited, agent)
 		}
@@ -87,17 +92,21 @@ func (a *app) wait(ctx context.Context, w *waiter) error {
 }
 
 // await returns when the agent meets the conditions, or is gone.
-func (w *waiter) await(ctx context.Context, agent *remote) (err error) {
-	if w.members > 0 {
-		err = w.awaitMembers(ctx, agent)
+func (w *waiter) await(ctx context.Context, agent *remote) error {
+	if err := w.awaitMembers(ctx, agent); err != nil || !w.ready {
+		return err
 	}
-	if w.ready && err == nil {
-		err = w.awaitReady(ctx, agent)
+	if err := w.awaitReady(ctx, agent); err != nil {
+		return err
 	}
-	return err
+	// The agent may have restarted between two requests, and have become ready on its own.
+	return w.awaitMembers(ctx, agent)
 }
 
 func (w *waiter) awaitMembers(ctx context.Context, agent *remote) error {
+	if w.members == 0 {
+		return nil
+	}
 	var known memberMap
 	for e, err := range agent.Events(ctx) {
 		if err != nil {
