@@ -21,7 +21,7 @@ func (v *validator) admin(_ context.Context, p *plan) error {
 	// Do not warn about the environment variable, which may be meant for CLI commands in the same
 	// shell.
 	if v.set.hasTokenFile(server.RoleAdmin) && p.admin.Network != "tcp" && !v.set.isFromEnvironment("admin-token-file") {
-		v.warn(v.set.called("admin-token-file") + " has no effect without --admin http://host:port")
+		v.warn(v.set.called("admin-token-file") + " has no effect without --admin http://host:port or https://host:port")
 	}
 	return v.adminCertificate(p)
 }
@@ -49,7 +49,7 @@ func (v *validator) adminEndpoint(p *plan) (err error) {
 		return err
 	}
 	if _, err := strconv.Atoi(value); err != nil && p.socketName != "" {
-		v.warn(fmt.Sprintf("%s %.80q opens no TCP port, but the Unix socket %s: to serve HTTP, write http://host:port",
+		v.warn(fmt.Sprintf("%s %.80q opens no TCP port, but the Unix socket %s: to serve HTTP, write http://host:port or https://host:port",
 			v.set.called("admin"), value, p.socketName))
 	}
 	if err := p.admin.Check(); err != nil {

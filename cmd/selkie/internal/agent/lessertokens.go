@@ -43,7 +43,7 @@ func (v *validator) lesserTokens(_ context.Context, p *plan) error {
 			return err
 		}
 		if p.admin.Network != "tcp" {
-			v.warn(called + " has no effect without --admin http://host:port")
+			v.warn(called + " has no effect without --admin http://host:port or https://host:port")
 		}
 		if err := p.tokens.checkUnshared(token, role); err != nil {
 			return exit.Errorf(exit.Usage, "%s: %w", called, err)

@@ -45,9 +45,9 @@ func (e Endpoint) String() string {
 	return "http://" + e.Addr
 }
 
-// Parse reads the value of --admin: unix:///path, /path, http://host:port, or the port or address
-// of an agent on this machine. For the last, named returns the endpoint by the name of its socket.
-// A missing port is 80 after http://, 443 after https://, and otherwise 7946.
+// Parse reads the value of --admin: unix:///path, /path, http://host:port, https://host:port, or
+// the port or address of an agent on this machine. For the last, named returns the endpoint by the
+// name of its socket. A missing port is 80 after http://, 443 after https://, and otherwise 7946.
 func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error) {
 	if s, _ = input.Unquote(input.Trim(s)); filepath.IsAbs(safefile.Expand(s)) {
 		return Endpoint{Network: "unix", Addr: safefile.Expand(s)}, nil
@@ -62,7 +62,7 @@ func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error
 	}
 	if at, ok := Address(s); ok && at.Port() != 0 {
 		return Endpoint{}, exit.Errorf(exit.Usage, "%.80q names no agent: %v is not an address of this machine; run the command there, "+
-			"or name that agent's HTTP endpoint with --admin http://host:port", s, at.Addr())
+			"or name that agent's HTTP endpoint with --admin http://host:port or https://host:port", s, at.Addr())
 	}
 	u, err := url.Parse(s)
 	switch {
@@ -78,7 +78,7 @@ func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error
 			return Endpoint{Network: "tcp", Addr: a.String(), IsTLS: true}, nil
 		}
 	}
-	return Endpoint{}, exit.Errorf(exit.Usage, "%.80q names no agent: --admin and SELKIE_ADMIN take unix:///path, http://host:port or a port", s)
+	return Endpoint{}, exit.Errorf(exit.Usage, "%.80q names no agent: --admin and SELKIE_ADMIN take unix:///path, http://host:port, https://host:port or a port", s)
 }
 
 // Address returns the IP address and the port in a value of --admin that consists of nothing else.
