@@ -61,7 +61,7 @@ def headers():
     """Reads the token for each request, so that it can change while the program runs."""
     if not ARGS.token_file:
         return {}
-    for line in map(str.strip, ARGS.token_file.read_text().splitlines()):
+    for line in map(str.strip, ARGS.token_file.read_text(encoding="utf-8-sig").splitlines()):
         if line and not line.startswith("#"):
             return {"Authorization": "Bearer " + line}
     raise ValueError(f"{ARGS.token_file} has no token")

@@ -50,3 +50,20 @@ func TestKubernetesPageMakesTheSecretAndSetsTheImage(t *testing.T) {
 		t.Errorf("the image is %v", image)
 	}
 }
+
+// A pod may take the token from a variable, where a line break would spoil the header.
+func TestSecretOfTheAppTokenHasNoLineBreak(t *testing.T) {
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip("openssl is not installed")
+	}
+	page := mustRead(t, "../../docs/agent/kubernetes.md")
+	line := regexp.MustCompile(`(?m)^.*create secret generic selkie-app .*`).FindString(page)
+	sh := exec.CommandContext(t.Context(), "sh", "-ec", recordingKubectl+line)
+	sh.Dir = t.TempDir()
+	if out, err := sh.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if secret := mustRead(t, filepath.Join(sh.Dir, "create")); !regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString(secret) {
+		t.Errorf("the Secret is %q", secret)
+	}
+}

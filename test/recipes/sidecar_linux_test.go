@@ -9,7 +9,7 @@ import (
 )
 
 // checkSidecar runs the Python example with the machine's app token. It must register its instance,
-// and keep mirroring a map after the token has changed.
+// and keep mirroring a map after the token has changed to one from an editor that writes a BOM.
 func (m *machine) checkSidecar(url string, flags ...string) {
 	m.t.Helper()
 	m.write("/sidecar.py", shipped(m.t, "examples/python/sidecar.py"), 0o644)
@@ -19,7 +19,7 @@ func (m *machine) checkSidecar(url string, flags ...string) {
 	m.run("selkie", "map", "set", "settings", "rate", "100")
 	sidecar.await(`"rate": "100"`)
 
-	m.write("/app-token.new", "# This is the second token.\nsecond"+discoveryToken+"\n", 0o600)
+	m.write("/app-token.new", "\ufeff# This is the second token.\nsecond"+discoveryToken+"\n", 0o600)
 	assert.Must(m.t, os.Rename(m.outside("/app-token.new"), m.outside("/app-token")))
 	m.run("selkie", "reload") // This ends the streams of the first token.
 	m.run("selkie", "map", "set", "settings", "rate", "200")

@@ -27,8 +27,16 @@ var (
 func (n *namespace) chooseHTTPS() {
 	n.t.Helper()
 	n.Follow(createAPICA)
-	n.Run(regexp.MustCompile("NAMES=[^`]+").FindString(section("HTTPS").Text(n.t)))
-	n.Follow(issueAPICertificate, storeAPICertificate, addHTTPS)
+	n.issueForService()
+	n.Follow(storeAPICertificate, addHTTPS)
+}
+
+// issueForService issues a certificate with the names that the page about Kubernetes gives.
+func (n *namespace) issueForService() {
+	n.t.Helper()
+	names := regexp.MustCompile("NAMES=[^`\n]+")
+	ofService := names.FindString(section("HTTPS").Text(n.t))
+	n.Run(names.ReplaceAllLiteralString(issueAPICertificate.Text(n.t), ofService))
 }
 
 // awaitAPICertificate waits until every pod serves the certificate in api.pem to a client of the
@@ -66,7 +74,8 @@ func TestDaemonSetServesHTTPSAndRenewsItsCertificate(t *testing.T) {
 		n.chooseHTTPS()
 		n.Follow(createAppSecret, addAppToken, apply, awaitRollout)
 		n.awaitAPICertificate()
-		n.Follow(issueAPICertificate, storeAPICertificate, annotatePods)
+		n.issueForService()
+		n.Follow(storeAPICertificate, annotatePods)
 		n.awaitAPICertificate()
 		n.wantNoRestarts()
 	})
