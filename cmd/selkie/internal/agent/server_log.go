@@ -132,7 +132,7 @@ func (g *agent) getLog(w http.ResponseWriter, r *http.Request) {
 	}
 	defer g.tap.unsubscribe(reader)
 	g.tap.log.Debug("a client reads the log")
-	w.Header().Set("Content-Type", "application/jsonl")
+	server.SetStreamHeaders(w, "application/jsonl")
 	for control := http.NewResponseController(w); control.Flush() == nil; {
 		select {
 		case <-reader.wake:

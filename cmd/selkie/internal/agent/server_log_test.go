@@ -1,11 +1,16 @@
 package agent
 
 import (
+	"context"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestEachReaderOfTheLogHasItsLevel(t *testing.T) {
@@ -43,4 +48,14 @@ func TestReadersOfTheLogAreBounded(t *testing.T) {
 	if tap.unsubscribe(slow); tap.subscribe(slog.LevelInfo) == nil {
 		t.Error("no room after a reader has gone")
 	}
+}
+
+func TestStreamOfTheLogTellsAProxyNotToBufferIt(t *testing.T) {
+	g := &agent{events: server.NewEventLog()}
+	g.tap.wrap(slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	w := httptest.NewRecorder()
+	g.getLog(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/api/v1/log", nil))
+	assert.Equal(t, "X-Accel-Buffering", w.Result().Header.Get("X-Accel-Buffering"), "no")
 }
