@@ -11,6 +11,9 @@ import (
 // Limit is the estimated size of all lines that may wait in a [Queue].
 const Limit = 1 << 20
 
+// dropMemory is how long a dropped line counts as recent.
+const dropMemory = 10 * time.Minute
+
 // A Queue writes lines one after another. Its goroutine exists only while there are lines. If a line
 // does not fit, it and all later ones are dropped and counted until the waiting lines are written.
 //
@@ -26,6 +29,9 @@ type Queue struct {
 	done    chan struct{} // closed when all lines are written; nil without lines
 	dropped uint64
 	told    uint64 // how many of them were logged
+
+	firstDrop time.Time // This drop began the latest series, which has no pause above dropMemory.
+	lastDrop  time.Time
 }
 
 // A line is a line of the log. Without a size it is a question to the handler or a report, which is
@@ -47,7 +53,7 @@ func (q *Queue) Add(size int, write func() error) {
 func (q *Queue) add(l line) {
 	if l.size > 0 && (q.full || q.bytes+l.size > Limit) {
 		q.full = true
-		q.dropped++
+		q.drop(1)
 		return
 	}
 	q.waiting = append(q.waiting, l)
@@ -82,8 +88,25 @@ func (q *Queue) note(l line, err error) {
 	defer q.mu.Unlock()
 	q.failing = err != nil
 	if q.failing && l.size > 0 {
-		q.dropped++
+		q.drop(1)
 	}
+}
+
+// drop records that lines were dropped. The mutex is held.
+func (q *Queue) drop(count int) {
+	if count == 0 {
+		return
+	}
+	now := time.Now()
+	if !q.hasDroppedRecently(now) {
+		q.firstDrop = now
+	}
+	q.lastDrop = now
+	q.dropped += uint64(count)
+}
+
+func (q *Queue) hasDroppedRecently(now time.Time) bool {
+	return q.dropped > 0 && now.Sub(q.lastDrop) <= dropMemory
 }
 
 // next returns the next line to write, if there is any.
@@ -124,6 +147,17 @@ func (q *Queue) Dropped() uint64 {
 	return q.dropped
 }
 
+// DroppingSince reports whether a line was dropped in the last ten minutes. If so, it returns when
+// the drops began, which is after the latest ten minutes without any.
+func (q *Queue) DroppingSince() (since time.Time, isDropping bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.hasDroppedRecently(time.Now()) {
+		return time.Time{}, false
+	}
+	return q.firstDrop, true
+}
+
 // Flush waits until all lines are written, or until the limit is over. Then it drops the waiting
 // lines, so that the goroutine ends soon.
 func (q *Queue) Flush(limit time.Duration) {
@@ -142,6 +176,6 @@ func (q *Queue) Flush(limit time.Duration) {
 	defer q.mu.Unlock()
 	before := len(q.waiting)
 	q.waiting = slices.DeleteFunc(q.waiting, func(l line) bool { return l.size > 0 })
-	q.dropped += uint64(before - len(q.waiting))
+	q.drop(before - len(q.waiting))
 	q.bytes = 0
 }

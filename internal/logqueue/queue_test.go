@@ -111,6 +111,34 @@ func TestReaderThatStopsHoldsUpNobody(t *testing.T) {
 	})
 }
 
+func TestDropsAreDatedFromTheBeginningOfTheirSeries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var q Queue
+		want := func(when string, want time.Time) {
+			t.Helper()
+			synctest.Wait()
+			since, isDropping := q.DroppingSince()
+			if !since.Equal(want) || isDropping == want.IsZero() {
+				t.Errorf("%s: got %v and %t, want %v", when, since, isDropping, want)
+			}
+		}
+		q.Add(1, func() error { return nil })
+		want("before any drop", time.Time{})
+
+		began := time.Now()
+		for range 3 {
+			q.Add(1, func() error { return io.ErrClosedPipe })
+			time.Sleep(dropMemory)
+		}
+		want("after failed writes", began)
+		time.Sleep(time.Second)
+		want("after a pause", time.Time{})
+
+		q.Add(Limit+1, func() error { return nil })
+		want("after an overflow", time.Now())
+	})
+}
+
 func TestFlushGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReader(slog.LevelInfo)

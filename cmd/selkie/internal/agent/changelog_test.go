@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -8,14 +9,18 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/logqueue"
 )
 
 // logChangesTo restarts the API of an agent with a log of changes.
 func (r *leaseRig) logChangesTo(w io.Writer) {
 	r.err = w
-	r.changes, _ = r.changeLog()
+	r.changes, r.changeLines = r.changeLog()
 	r.registry = newRegistry(r.announcer, netip.Addr{}, r.log)
 	r.startAPI(false, ampleFiles)
 }
@@ -66,4 +71,50 @@ func TestSlowLogOfChangesDelaysNoRequestAndCountsItsLosses(t *testing.T) {
 		logged := strings.Count(log.String(), "key=k")
 		wantTexts(t, log.String(), fmt.Sprintf("log=changes dropped=%d\n", writes-logged))
 	})
+}
+
+func TestDroppedChangesAreOneProblemFromTheirTimeOn(t *testing.T) {
+	withLeaseRigs(t, "a", "", func(t *testing.T, rigs []*leaseRig) {
+		a := rigs[0]
+		reader, writer := io.Pipe()
+		defer reader.Close()
+		a.logChangesTo(writer)
+		write := func() { wantTexts(t, a.request(http.MethodPost, "/api/v1/maps/m", `{"key":"k"}`), "200") }
+		write()
+		synctest.Wait()
+		a.changeLines.Add(logqueue.Limit, func() error { return nil }) // This fills the queue.
+		a.wantLosses(t, 0)
+
+		began := time.Now()
+		write()
+		time.Sleep(time.Minute)
+		write()
+		go io.Copy(io.Discard, reader)
+		time.Sleep(lossMemory - time.Second)
+		loss := a.wantLosses(t, 1)[0]
+		wantTexts(t, loss.Text, " 2 lines of --log-changes were dropped")
+		assert.Equal(t, "the time from the first drop to the problem", loss.Since.Sub(began), 0)
+
+		time.Sleep(2 * time.Second)
+		a.wantLosses(t, 0)
+	})
+}
+
+// wantLosses checks how many problems of the kind lost the API and the metrics report.
+func (r *leaseRig) wantLosses(t *testing.T, want int) (losses []client.Problem) {
+	t.Helper()
+	var all []client.Problem
+	answer := strings.TrimPrefix(r.request(http.MethodGet, "/api/v1/problems", ""), "200 ")
+	assert.Must(t, json.Unmarshal([]byte(answer), &all))
+	for _, p := range all {
+		if p.Kind == "lost" {
+			losses = append(losses, p)
+		}
+	}
+	if len(losses) != want {
+		t.Fatalf("got %v, want %d problems", losses, want)
+	}
+	metric := fmt.Sprintf(`selkie_problems{kind="lost"} %d`, min(want, 1))
+	wantTexts(t, r.request(http.MethodGet, "/metrics", ""), metric)
+	return losses
 }
