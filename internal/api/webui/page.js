@@ -1,7 +1,8 @@
 // This file reads the overview of the agent, and draws its headline. The sentences come from the Go package explain.
 
 import { $, facts, h, put, share, shortVersion, toggle } from "./dom.js";
-import { call, every, takeToken } from "./agent.js";
+import { call, every } from "./agent.js";
+import { storedToken, takeToken } from "./token.js";
 import { go } from "./route.js";
 import { drawMembers, readMember } from "./members.js";
 import { drawServices, readService } from "./services.js";
@@ -12,17 +13,36 @@ import "./checks.js";
 
 let overview; // the latest one
 let isLive = false;
+let failure; // This is the error of the latest request for the overview, if it has failed.
 
-const silent = "The agent does not answer";
 const levels = { ok: "Healthy", warning: "Warning", failure: "Failure", outage: "Outage", unknown: "Unknown" };
 const icons = { ok: "icon", warning: "icon-warning", failure: "icon-failure", outage: "icon-failure", unknown: "icon-unknown" };
 
+// readOverview returns nothing if it fails.
+async function readOverview() {
+  try {
+    const next = await call("overview");
+    failure = undefined;
+    return next;
+  } catch (error) {
+    failure = error;
+  }
+}
+
+// describeFailure says in a few words why the page is not live.
+function describeFailure() {
+  if (failure?.status !== 401 && failure?.status !== 403) return "The agent does not answer";
+  if (storedToken()) return "The agent refuses the token";
+  return failure.status === 401 ? "The agent needs a token" : "The agent refuses access";
+}
+
 async function refresh() {
-  const next = await call("overview").catch(() => {});
+  const next = await readOverview();
   if (next) await Promise.all([readMember(), readService()]); // otherwise they stay, like the rest of the page
   overview = next ?? overview;
   isLive = Boolean(next);
-  put("live", isLive ? "live" : silent);
+  put("live", isLive ? "live" : describeFailure());
+  put("failure", !$("login").open && failure?.reason);
   $("live").classList.toggle("lost", !isLive);
   document.body.classList.toggle("stale", !isLive);
   draw();
@@ -34,7 +54,7 @@ const levelOf = (health) => (health ? health.health ?? (health.well ? "ok" : "wa
 // drawTab shows a judgement in the title and the icon of the tab.
 function drawTab(health) {
   const level = levelOf(health), icon = `page/${icons[level]}.svg`;
-  document.title = health ? (level === "ok" ? "" : `${levels[level]}: `) + health.headline : $("login").open ? "The agent needs a token" : silent;
+  document.title = health ? (level === "ok" ? "" : `${levels[level]}: `) + health.headline : describeFailure();
   if ($("icon").getAttribute("href") !== icon) $("icon").setAttribute("href", icon);
 }
 
@@ -62,7 +82,7 @@ function drawHead() {
   $("answer").className = `answer ${level}`;
   put("title", overview.title);
   put("level", levels[level]);
-  put("headline", isLive ? overview.headline : silent);
+  put("headline", isLive ? overview.headline : describeFailure());
   put("subline", isLive ? overview.summary : `Its last answer was: ${overview.headline}.`);
   put("findings", overview.findings.map((text) => h("li", { class: levelOfFinding(text) }, text)));
 }
@@ -93,4 +113,4 @@ takeToken();
 every(1000, refresh).then(() => every(3000, readMaps)).then(reveal);
 every(1000, () => readOlderLeases(overview));
 every(5000, () => call("versions").catch(() => {})); // the next overview has them
-every(10000, async () => drawTab(await call("health").catch(() => call("overview")).catch(() => {})), true); // a hidden tab shows only its icon
+every(10000, async () => drawTab(await call("health").catch(readOverview)), true); // a hidden tab shows only its icon

@@ -1,0 +1,132 @@
+//go:build unix
+
+package browser
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/api/webui"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+const metricsToken = "the-token-of-a-scraper"
+
+func TestPageTellsARefusedTokenFromADeadAgent(t *testing.T) {
+	dir := t.TempDir()
+	agent, url := startWithTokens(t, dir)
+	b := newTab(t)
+	b.do(chromedp.Navigate(url))
+	b.asksForToken("The agent needs a token", "")
+	b.hasNoToken()
+
+	b.do(chromedp.KeyEvent("a-typo" + kb.Enter))
+	b.asksForToken("The agent refuses the token", "it is wrong, or was revoked")
+
+	b.do(chromedp.KeyEvent(metricsToken + kb.Enter))
+	b.asksForToken("The agent refuses the token", "this token can only read /metrics")
+	b.fits("refused-token")
+
+	b.do(chromedp.KeyEvent(readToken + kb.Enter))
+	b.says("headline", "This agent is alone")
+	b.fits("accepted-token")
+
+	const nextToken = "the-next-token-of-a-reader"
+	writeToken(t, dir, "read", nextToken)
+	b.asksForToken("The agent refuses the token", "it is wrong, or was revoked")
+	b.says("headline", "The agent refuses the token")
+
+	b.do(chromedp.KeyEvent(nextToken + kb.Enter))
+	b.says("headline", "This agent is alone")
+
+	agent.Kill()
+	b.says("headline", "The agent does not answer")
+	b.has("document.title", "The agent does not answer")
+	assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
+}
+
+func TestPageForgetsItsTokenAndWhatItHasRead(t *testing.T) {
+	_, url := startWithTokens(t, t.TempDir())
+	b := newTab(t)
+	b.do(chromedp.Navigate(url + "/#token=" + readToken))
+	b.says("grid", "guarded")
+	b.forgetToken("header")
+	assert.Equal(t, "the page has the member", eval[bool](b, `document.body.innerHTML.includes("guarded")`), false)
+
+	b.do(chromedp.KeyEvent(metricsToken + kb.Enter))
+	b.asksForToken("The agent refuses the token", "this token can only read /metrics")
+	b.forgetToken("#login")
+}
+
+func TestPageGivesTheReasonOfARefusalThatNoTokenHasCaused(t *testing.T) {
+	mux := http.NewServeMux()
+	webui.Register(mux)
+	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
+		server.Refuse(w, http.StatusForbidden, "only <b>operators</b> may look")
+	})
+	program := httptest.NewServer(mux)
+	t.Cleanup(program.Close)
+	b := newTab(t)
+	b.do(chromedp.Navigate(program.URL))
+	b.says("live", "The agent refuses access")
+	b.says("failure", "only <b>operators</b> may look")
+	assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
+}
+
+// startWithTokens starts an agent whose token files, read and metrics, are in a directory.
+func startWithTokens(t *testing.T, dir string) (agent process, url string) {
+	agent = start(t, build(t, "./cmd/selkie"), "agent", "--name", "guarded", "--bind", "127.0.0.1:0",
+		"--admin", "http://127.0.0.1:0",
+		"--read-token-file", writeToken(t, dir, "read", readToken),
+		"--metrics-token-file", writeToken(t, dir, "metrics", metricsToken))
+	const pattern = `(http://127\.0\.0\.1:[1-9]\d*)`
+	agent.AwaitMatch(pattern)
+	return agent, agenttest.Part(t, agent.Output(), pattern)
+}
+
+// writeToken replaces a token file in one step, and returns its path.
+func writeToken(t *testing.T, dir, name, token string) string {
+	t.Helper()
+	path := filepath.Join(dir, name)
+	assert.Must(t, os.WriteFile(path+".new", []byte(token), 0o600))
+	assert.Must(t, os.Rename(path+".new", path))
+	return path
+}
+
+// asksForToken waits for the dialog, whose field must be empty and have the focus.
+func (b *tab) asksForToken(status, reason string) {
+	b.t.Helper()
+	b.has(`document.querySelector("#login[open] #refusal")?.textContent`, reason)
+	b.has("document.activeElement.id", "token")
+	b.has("document.title", status)
+	b.says("live", status)
+	assert.Equal(b.t, "the field", eval[string](b, `document.getElementById("token").value`), "")
+}
+
+// forgetToken presses the button within an element, and waits until the page has reloaded.
+func (b *tab) forgetToken(within string) {
+	b.t.Helper()
+	b.click(within + " .forget")
+	until(b.t, "The agent needs a token", func() string {
+		// A script fails if it runs during the reload.
+		title, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.title"))
+		return title
+	})
+	b.asksForToken("The agent needs a token", "")
+	b.hasNoToken()
+}
+
+func (b *tab) hasNoToken() {
+	b.t.Helper()
+	assert.Equal(b.t, "stored items", eval[int](b, "sessionStorage.length"), 0)
+	assert.Equal(b.t, "buttons to forget", eval[int](b, `document.querySelectorAll(".forget:not([hidden])").length`), 0)
+	assert.Equal(b.t, "the reason", eval[string](b, `document.getElementById("refusal").textContent`), "")
+}
