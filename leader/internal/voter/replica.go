@@ -300,7 +300,7 @@ func (r *replica) status() wire.Status {
 	status := wire.Status{Seats: r.table.Seats(r.conf.Voters), Leader: r.self.ID, Holders: r.table.Holders(), Index: r.applied}
 	status.GrantsIn, _ = r.gate.wait(r.table.IsOpen())
 	for _, seat := range status.Seats {
-		if r.succession.isSilent(seat.ID) {
+		if !r.succession.isReachable(seat.ID, r.conf, r.table.Epoch()) {
 			status.Silent = append(status.Silent, seat.ID)
 		}
 	}

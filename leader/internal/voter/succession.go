@@ -41,6 +41,19 @@ func (s *succession) hear(id wire.VoterID) { delete(s.silence, id) }
 
 func (s *succession) isSilent(id wire.VoterID) bool { return s.silence[id] > electionTicks }
 
+// isReachable reports whether the group can count on a voter: it has answered lately, and has
+// confirmed in this term that its log has the latest change of the voters, whose index is epoch.
+// A replacement counts only once the joint change is over, because until then the group needs a
+// majority of the former voters too.
+func (s *succession) isReachable(id wire.VoterID, conf *pb.ConfState, epoch uint64) bool {
+	if id == s.self.ID {
+		return true
+	}
+	isJoining := len(conf.VotersOutgoing) > 0 && !slices.Contains(conf.VotersOutgoing, uint64(id))
+	isCurrent := s.raft.Status().Progress[uint64(id)].Match >= max(epoch, 1)
+	return isCurrent && !isJoining && !s.isSilent(id)
+}
+
 func (s *succession) applied() { s.isChanging = false }
 
 // tick proposes the next step, if there is one. The epoch is the log index of the latest change.

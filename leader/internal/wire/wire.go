@@ -183,7 +183,7 @@ type Reply struct {
 type Status struct {
 	Seats    []Seat        `json:"seats"`
 	Leader   VoterID       `json:"leader"`
-	Silent   []VoterID     `json:"silent,omitzero"` // Silent has the voters that the leader has not heard lately.
+	Silent   []VoterID     `json:"silent,omitzero"` // Silent has the voters that the leader cannot count on at the moment.
 	Holders  []Holder      `json:"holders,omitzero"`
 	GrantsIn time.Duration `json:"grants_in,omitzero"`
 	Index    uint64        `json:"index,omitzero"` // Holders reflects the Raft log up to Index.

@@ -29,7 +29,12 @@ func leases(e *Evidence) (found []Finding) {
 		return append(found, access.FindingsOf(concern.SilentVoters.With("the holders are unknown: "+l.Unavailable))...)
 	default:
 		f := Finding{Level: OK, Text: describeVoters(l.Voters)}
-		if slices.ContainsFunc(l.Voters, func(v client.Voter) bool { return !v.Reachable }) && !e.hasProblem(leader.ProblemVoterMissing) {
+		isUnreachable := func(v client.Voter) bool { return !v.Reachable }
+		switch {
+		case !slices.ContainsFunc(l.Voters, isUnreachable), e.hasProblem(leader.ProblemVoterMissing):
+		case e.Self.Incomplete != "":
+			f = Finding{Level: Skipped, Text: f.Text + ", but this agent does not know all members yet"}
+		default:
 			f = access.FindingsOf(concern.OfProblem(string(leader.ProblemVoterMissing)).With(f.Text))[0]
 		}
 		return append(found, f, Finding{Level: OK, Text: describeHolders(l)})

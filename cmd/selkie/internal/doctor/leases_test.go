@@ -29,6 +29,9 @@ func TestLeasesAreDescribedAndUnknownHoldersAreNotNone(t *testing.T) {
 		"[warn: the voters are a (Raft leader), b, c (unreachable) ok: 1 lease is held: job by me on b]": {
 			Leader: &client.Leader{Founded: true, Voters: voters, Holders: held},
 		},
+		"[skip: the voters are c (unreachable), but this agent does not know all members yet ok: no lease is held]": {
+			Leader: &client.Leader{Founded: true, Voters: voters[2:], Holders: none}, Self: client.Self{Incomplete: "it has just joined"},
+		},
 		"[fail: the holders are unknown: c is missing]": {
 			Leader: &client.Leader{Founded: true, Voters: voters[2:], Unavailable: "c is missing"},
 		},
