@@ -83,6 +83,7 @@ type supervisor struct {
 	expired    bool      // the processes were told to stop, so no renewal counts any more
 	givesWay   bool      // a drain has asked the command to end
 	isStopping bool      // a signal has asked the command to end, so what it leaves behind need not finish
+	hadSIGTERM bool      // the client has got SIGTERM
 	exitedAt   time.Time // of the command itself
 	end        outcome
 }
@@ -144,10 +145,12 @@ func (s *supervisor) obey(o order) {
 			s.givesWay = true
 			s.terminate()
 		}
-	case o.Signal == syscall.SIGTERM && s.givesWay && !s.isStopping:
+	case o.Signal == syscall.SIGTERM && s.givesWay && !s.hadSIGTERM:
 		// The drain has sent this signal already, and many servers die at once of a second.
+		s.hadSIGTERM = true
 		s.isStopping = true
 	case o.Signal != 0 && s.grant.Deadline.left() > 0:
+		s.hadSIGTERM = s.hadSIGTERM || o.Signal == syscall.SIGTERM
 		s.isStopping = s.isStopping || o.Signal == syscall.SIGTERM || o.Signal == syscall.SIGQUIT
 		s.signal(o.Signal)
 	}
