@@ -113,6 +113,7 @@ var (
 	ServiceOut         = Kind{AreaServices, Outage, "", ServiceFailing.Remedy}
 	ServiceExpired     = ServiceOut.WithRemedy("if it is meant to be gone, run 'selkie deregister NAME=PORT' on those members")
 	ServiceDown        = ServiceOut.WithRemedy("start those members, or run 'selkie remove MEMBER' for those that are gone for good")
+	ServiceSuperseded  = ServiceOut.WithRemedy(RegrantLease(AnyLease))
 
 	KeyMissing        = Kind{AreaAccess, Failure, "Some members lack a key that is in use", "run 'selkie keys add' where it is missing, or go back with 'selkie keys use'"}
 	NotEncrypting     = KeyMissing.WithRemedy("run 'selkie keys use' there")
@@ -146,4 +147,11 @@ const AnyLease = "LEASE"
 // AwaitHolder returns the remedy for a lease whose holder is shutting down.
 func AwaitHolder(lease string) string {
 	return "wait until the holder's command has ended, or run 'selkie leader evict " + lease + "' if it hangs"
+}
+
+// RegrantLease returns the remedy for a healthy holder whose token is lower than one that another
+// lease has given to the same service.
+func RegrantLease(lease string) string {
+	return "a later lease has named the same service, so this healthy holder gets no calls: restart its job, or run 'selkie leader evict " +
+		lease + "', so that the lease gets a new token; and give each lease a service name of its own"
 }

@@ -29,13 +29,15 @@ func advised(kind concern.Kind, handovers ...Handover) concern.Kind {
 	if h == NoHandover {
 		return kind
 	}
-	return kind.WithRemedy(h.Remedy(concern.AnyLease))
+	return kind.WithRemedy(h.Remedy(concern.AnyLease, "--service NAME=PORT"))
 }
 
 // Remedy returns the advice for a lease whose handover is overdue, is possible or has begun.
-func (h Handover) Remedy(lease string) string {
+// serviceFlags are the flags with which a standby names the services of the lease.
+func (h Handover) Remedy(lease, serviceFlags string) string {
 	if h == HandoverOverdue {
-		return "nobody can replace the failing holder: repair its server, or run 'selkie lead " + lease + "' on a machine that is fit and not drained"
+		return "nobody can replace the failing holder: repair its server, or run 'selkie lead " + lease + " " + serviceFlags +
+			" -- COMMAND' on a machine that is fit and not drained"
 	}
 	if h == HandoverBegun {
 		return concern.AwaitHolder(lease)

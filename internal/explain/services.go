@@ -34,17 +34,22 @@ type Offer struct {
 	Hidden   string   `json:"-"`
 	Leased   bool     `json:"-"` // The offer has the token of a lease.
 	Handover Handover `json:"-"`
+	// Superseded says that the offer is healthy, but that its service has had a higher token.
+	Superseded bool `json:"-"`
 }
 
 // A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge
 // a service by it.
-type Tally struct{ offered, serving, drained, failing, unreachable, down, expired int }
+type Tally struct{ offered, serving, drained, failing, unreachable, down, expired, superseded int }
 
 // Add counts an offer n times. A negative n subtracts it.
 func (t *Tally) Add(o Offer, n int) {
 	t.offered += n
 	if o.Unusable == "" || o.Kept {
 		t.serving += n
+	}
+	if o.Superseded {
+		t.superseded += n
 	}
 	switch {
 	case o.Drained:
@@ -71,6 +76,8 @@ func (t *Tally) Kind(knowsCluster bool) concern.Kind {
 		return concern.ServiceExpired
 	case isOut && t.down+t.drained == t.offered:
 		return concern.ServiceDown
+	case isOut && t.superseded > 0:
+		return concern.ServiceSuperseded
 	case isOut:
 		return concern.ServiceOut
 	case t.failing+t.expired > 0:

@@ -222,6 +222,8 @@ func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 		Hidden:   strings.Join(hidden, " "),
 		Leased:   o.Token != 0,
 		Handover: Handover(o),
+
+		Superseded: o.Usable && o.Reason == superseded,
 	}
 }
 

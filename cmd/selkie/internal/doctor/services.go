@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
@@ -56,9 +57,9 @@ func services(e *Evidence) []Finding {
 				text += "; " + explain.NoEndpoint(lost)
 			}
 			c := cmp.Or(kind, concern.ServiceFailing).With(text)
-			c.Remedy = cmp.Or(e.handoverRemedy(same), c.Remedy)
+			c.Remedy = cmp.Or(e.handoverRemedy(same, offers), e.supersededRemedy(same, members), c.Remedy)
 			if lease := e.leaseOfFailing(same, members); lease != "" {
-				c.Remedy = "a failing server keeps its lease while it starts, or without the option failover: " +
+				c.Remedy = "if the holder's check has the option failover, wait until that is due; otherwise a failing server keeps its lease: " +
 					"mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over"
 			}
 			concerns = append(concerns, c)
@@ -83,7 +84,7 @@ func services(e *Evidence) []Finding {
 func (e *Evidence) leaseOfFailing(offers []client.Service, members map[netip.AddrPort]selkie.Member) string {
 	for _, o := range offers {
 		offer := describe.Offer(members[o.MemberAddr], "", o)
-		fails := offer.Fails || servicetag.IsStandby(o.Reason) // The holder is not a standby.
+		fails := offer.Fails || servicetag.IsStandby(o.Reason) // Older agents call a failing holder a standby.
 		if o.Token == 0 || !fails || offer.Drained || offer.Handover != explain.NoHandover {
 			continue
 		}
@@ -107,14 +108,42 @@ func (e *Evidence) leaseOf(o client.Service) string {
 	return ""
 }
 
-// handoverRemedy returns the advice for a service whose holder is drained or shutting down, or "".
-func (e *Evidence) handoverRemedy(offers []client.Service) string {
+// supersededRemedy returns the advice for a service whose healthy holder gets no calls because of
+// another lease, or "".
+func (e *Evidence) supersededRemedy(offers []client.Service, members map[netip.AddrPort]selkie.Member) string {
 	for _, o := range offers {
-		if h := e.handoverOf(o); h != explain.NoHandover {
-			return h.Remedy(cmp.Or(e.leaseOf(o), concern.AnyLease))
+		if lease := e.leaseOf(o); lease != "" && describe.Offer(members[o.MemberAddr], "", o).Superseded {
+			return concern.RegrantLease(lease)
 		}
 	}
 	return ""
+}
+
+// handoverRemedy returns the advice for a service whose holder is overdue, drained or shutting
+// down, or "". all has the offers of every service.
+func (e *Evidence) handoverRemedy(offers, all []client.Service) string {
+	for _, o := range offers {
+		if h := e.handoverOf(o); h != explain.NoHandover {
+			return h.Remedy(cmp.Or(e.leaseOf(o), concern.AnyLease), serviceFlags(all, o.Token))
+		}
+	}
+	return ""
+}
+
+// serviceFlags returns the flags of 'selkie lead' for the offers that have a lease's token.
+func serviceFlags(offers []client.Service, token uint64) string {
+	var flags []string
+	for _, o := range offers {
+		if o.Token != token {
+			continue
+		}
+		host := ""
+		if o.Addr.Addr() != o.MemberAddr.Addr() {
+			host = "IP:" // The standby's server may have another address than the holder's.
+		}
+		flags = append(flags, fmt.Sprintf("--service %s=%s%d", o.Name, host, o.Addr.Port()))
+	}
+	return strings.Join(flags, " ")
 }
 
 // handoverOf combines what an offer shows with what the agent knows about its own holders.

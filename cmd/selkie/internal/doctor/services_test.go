@@ -3,6 +3,7 @@ package doctor
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -105,5 +106,35 @@ func TestDrainedMachineIsToldToWaitForItsHolder(t *testing.T) {
 		assert.Equal(t, reason, services(&e)[0].Remedy, concern.AwaitHolder("db/main"))
 		remedy := drains(&e)[0].Remedy
 		assert.Equal(t, "waiting in "+remedy, strings.HasPrefix(remedy, "wait"), true)
+	}
+}
+
+func TestRemedyForAHolderWithoutCallsFitsItsCause(t *testing.T) {
+	const superseded = "its lease has had a later holder"
+	m := member(t, 0, "alive")
+	for name, c := range map[string]struct {
+		reason string
+		token  uint64
+		want   string
+	}{
+		"failing":       {"timeout", 8, "if the holder's check has the option failover, wait"},
+		"overdue":       {servicetag.OverduePrefix + "timeout", 8, "'selkie lead main --service db=5432 --service stats=IP:81 -- COMMAND'"},
+		"a later lease": {superseded, 8, concern.RegrantLease("main")},
+		"unknown lease": {superseded, 7, concern.RegrantLease(concern.AnyLease)},
+	} {
+		e := Evidence{IsReady: true, Members: []selkie.Member{m}}
+		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "main", Token: 8}}}
+		isHealthy := c.reason == superseded
+		e.Offers = []client.Service{
+			{
+				Name: "db", Addr: netip.AddrPortFrom(m.Addr().Addr(), 5432), MemberAddr: m.Addr(),
+				Token: c.token, Usable: isHealthy, Avoided: isHealthy, Reason: c.reason,
+			},
+			{Name: "stats", Addr: netip.MustParseAddrPort("192.0.2.9:81"), MemberAddr: m.Addr(), Token: c.token, Usable: true},
+			{Name: "web", MemberAddr: m.Addr(), Usable: true},
+		}
+		if got := services(&e)[0].Remedy; !strings.Contains(got, c.want) {
+			t.Errorf("%s: the remedy is %q, want %q", name, got, c.want)
+		}
 	}
 }

@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+// take acquires a lease for the service db that lasts for 24 seconds without a renewal.
+func (m *checkedMachine) take(lease string) client.Claim {
+	m.t.Helper()
+	claim := m.claim()
+	claim.Lease = lease
+	claim.TTL = 30 * time.Second
+	_, err := m.api.AcquireClaim(m.t.Context(), claim, 0)
+	assert.Must(m.t, err)
+	return claim
+}
+
+func TestHealthyNewHolderKeepsThePaceOfItsCheck(t *testing.T) {
+	withCheckedMachines(t, "db.interval=10s db.failures=8", func(t *testing.T, a, _ *checkedMachine) {
+		a.fails.Store(true)
+		a.runs.Store(0)
+		for a.runs.Load() == 0 {
+			time.Sleep(100 * time.Millisecond)
+		}
+		a.take("db")
+		time.Sleep(13500 * time.Millisecond)
+		assert.Equal(t, "failures", a.runs.Load(), 7)
+		assert.Equal(t, "the failure before the eighth", a.announcer.services()[0].Failure, "")
+		time.Sleep(time.Second)
+		assert.Equal(t, "the failure after it", a.announcer.services()[0].Failure, "timeout")
+	})
+}
+
+func TestSingleFailureIsAWarningOnlyWhileTheServiceIsOffered(t *testing.T) {
+	for _, options := range []string{"db.failures=2", "db.standby=true", "db.failover=10s", startedByTheJob} {
+		t.Run(options, func(t *testing.T) {
+			withCheckedMachines(t, options, func(t *testing.T, stopped, holder *checkedMachine) {
+				assert.Must(t, stopped.api.ReleaseClaim(t.Context(), stopped.take("db")))
+				holder.take("db")
+				stopped.fails.Store(true)
+				holder.fails.Store(true)
+				time.Sleep(2 * time.Second)
+				wantTexts(t, holder.logged.String(), `level=WARN msg="a health check failed once, and the service stays usable"`)
+				_, log, _ := strings.Cut(stopped.logged.String(), "lease released")
+				wantTexts(t, log, "failed once on a machine without the service's lease")
+				assert.Equal(t, "a warning in "+log, strings.Contains(log, "WARN"), false)
+			})
+		})
+	}
+}
+
+func TestFailingHolderIsNotCalledAStandby(t *testing.T) {
+	for _, options := range []string{"db.standby=true", startedByTheJob} {
+		t.Run(options, func(t *testing.T) {
+			withCheckedMachines(t, options, func(t *testing.T, a, b *checkedMachine) {
+				a.take("db")
+				a.fails.Store(true)
+				time.Sleep(6 * time.Second)
+				wantTexts(t, b.get("/api/v1/services?all=true"), `"reason":"timeout"`)
+				wantTexts(t, a.logged.String(), `msg="service fails its check" service=db reason=timeout`)
+			})
+		})
+	}
+}
+
+func TestMachineIsUnfitOnlyAfterTheLastLeaseOfItsService(t *testing.T) {
+	withCheckedMachines(t, "db.failover=1m", func(t *testing.T, a, _ *checkedMachine) {
+		claims := []client.Claim{a.take("inner"), a.take("outer")}
+		a.fails.Store(true)
+		time.Sleep(6 * time.Second)
+		for _, claim := range claims {
+			wantTexts(t, a.get("/metrics"), `selkie_check_unfit{service="db"} 0`)
+			assert.Must(t, a.api.ReleaseClaim(t.Context(), claim))
+		}
+		wantTexts(t, a.get("/metrics"), `selkie_check_unfit{service="db"} 1`)
+	})
+}
+
+func TestHealthNamesTheLaterLeaseThatLeavesAHolderWithoutCalls(t *testing.T) {
+	withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
+		a.take("inner")
+		outer := b.take("outer")
+		time.Sleep(time.Second)
+		assert.Must(t, b.api.ReleaseClaim(t.Context(), outer))
+		time.Sleep(2 * time.Second)
+		wantTexts(t, a.get("/api/v1/health"), `"health":"outage"`, "a later lease has named the same service")
+	})
+}
