@@ -5,6 +5,8 @@ package browser
 import (
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,8 +14,6 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/selkie-go/selkie/internal/api/server"
-	"github.com/selkie-go/selkie/internal/api/webui"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
@@ -22,9 +22,9 @@ const metricsToken = "the-token-of-a-scraper"
 
 func TestPageTellsARefusedTokenFromADeadAgent(t *testing.T) {
 	dir := t.TempDir()
-	agent, url := startWithTokens(t, dir)
+	agent, endpoint := startWithTokens(t, dir)
 	b := newTab(t)
-	b.do(chromedp.Navigate(url))
+	b.do(chromedp.Navigate(endpoint))
 	b.asksForToken("The agent needs a token", "")
 	b.hasNoToken()
 
@@ -54,9 +54,9 @@ func TestPageTellsARefusedTokenFromADeadAgent(t *testing.T) {
 }
 
 func TestPageForgetsItsTokenAndWhatItHasRead(t *testing.T) {
-	_, url := startWithTokens(t, t.TempDir())
+	_, endpoint := startWithTokens(t, t.TempDir())
 	b := newTab(t)
-	b.do(chromedp.Navigate(url + "/#token=" + readToken))
+	b.do(chromedp.Navigate(endpoint + "/#token=" + readToken))
 	b.says("grid", "guarded")
 	b.forgetToken("header")
 	assert.Equal(t, "the page has the member", eval[bool](b, `document.body.innerHTML.includes("guarded")`), false)
@@ -67,22 +67,25 @@ func TestPageForgetsItsTokenAndWhatItHasRead(t *testing.T) {
 }
 
 func TestPageGivesTheReasonOfARefusalThatNoTokenHasCaused(t *testing.T) {
+	_, endpoint := startWithTokens(t, t.TempDir())
+	target, err := url.Parse(endpoint)
+	assert.Must(t, err)
 	mux := http.NewServeMux()
-	webui.Register(mux)
+	mux.Handle("/", httputil.NewSingleHostReverseProxy(target))
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
-		server.Refuse(w, http.StatusForbidden, "only <b>operators</b> may look")
+		http.Error(w, `{"error":"only <b>operators</b> may look"}`, http.StatusForbidden)
 	})
-	program := httptest.NewServer(mux)
-	t.Cleanup(program.Close)
+	proxy := httptest.NewServer(mux)
+	t.Cleanup(proxy.Close)
 	b := newTab(t)
-	b.do(chromedp.Navigate(program.URL))
+	b.do(chromedp.Navigate(proxy.URL))
 	b.says("live", "The agent refuses access")
 	b.says("failure", "only <b>operators</b> may look")
 	assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
 }
 
 // startWithTokens starts an agent whose token files, read and metrics, are in a directory.
-func startWithTokens(t *testing.T, dir string) (agent process, url string) {
+func startWithTokens(t *testing.T, dir string) (agent process, endpoint string) {
 	agent = start(t, build(t, "./cmd/selkie"), "agent", "--name", "guarded", "--bind", "127.0.0.1:0",
 		"--admin", "http://127.0.0.1:0",
 		"--read-token-file", writeToken(t, dir, "read", readToken),
