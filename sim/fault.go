@@ -111,6 +111,8 @@ const (
 	FaultWrite     FaultKind = "write"     // Nodes write Amount entries of the shared map
 	FaultMisuse    FaultKind = "misuse"    // the owners of Nodes call random inputs
 
+	FaultFixedIdentity FaultKind = "fixed-identity" // Nodes take an identity that cannot renew, and reuse it Amount after they are down for good; they renew after For
+
 	FaultGarbage FaultKind = "garbage" // Nodes receive Amount random packets, many of them valid
 	FaultLies    FaultKind = "lies"    // Nodes send Amount false packets each time
 	FaultNoise   FaultKind = "noise"   // Nodes receive Amount malformed packets each time
@@ -181,6 +183,8 @@ var faultEffects = map[FaultKind]faultEffect{
 	FaultBroadcast: {node: nodeFault.broadcast},
 	FaultWrite:     {node: nodeFault.write},
 	FaultMisuse:    {node: nodeFault.misuse},
+
+	FaultFixedIdentity: {node: nodeFault.fixIdentity},
 
 	FaultGarbage: {node: nodeFault.garbage, dishonest: "garbage"},
 	FaultLies:    {node: nodeFault.lies, dishonest: "lies"},

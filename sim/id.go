@@ -33,9 +33,13 @@ func (id ID) rank() uint32 {
 	return id.Life
 }
 
-// Renew returns the next identity. It returns false after the last one.
+// fixedLife is the life of an identity that cannot renew. See [FaultFixedIdentity].
+const fixedLife = 900_000_000
+
+// Renew returns the next identity. It returns false after the last one, and for the identity that
+// [FaultFixedIdentity] gives to a node.
 func (id ID) Renew() (ID, bool) {
-	if id.Life+1 == 0 {
+	if id.Life+1 == 0 || id.Life == fixedLife {
 		return id, false
 	}
 	return ID{id.Node, id.rank() + 1}, true

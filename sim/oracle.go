@@ -65,6 +65,7 @@ type observed struct {
 	corrections   []correction
 	renewal       renewalState
 	doubted       map[ID]bool // The members that it only remembers; nil unless it has called Doubt.
+	withdrawn     map[ID]bool // The members that it held down when it reused its identity.
 
 	suspicions     map[uint32]suspicion // by address; those that began under the current configuration
 	asked          map[uint32]bool      // the addresses that got its announce, or its record of them
@@ -243,6 +244,7 @@ func (o *oracle) wrote(n *Node, p *swim.Packet[ID]) {
 	}
 	o.checkPacket(n, p)
 	o.checkDoubted(n, p)
+	o.checkWithdrawn(n, p)
 	o.coverPacket(p)
 }
 
@@ -251,6 +253,7 @@ func (o *oracle) read(n *Node, p *swim.Packet[ID]) {
 	h := &p.Header
 	o.in.read, o.in.header = true, *h
 	n.seen.endDoubts(p)
+	n.seen.followWithdrawn(p)
 	if h.Dst.Node == n.seen.id.Node && h.Dst.Supersedes(n.seen.id) && h.Message != swim.MessageAnnounce && !answers(h.Message) && n.seen.state == swim.Alive {
 		o.in.noteLaterLife(h.Dst)
 		return

@@ -97,6 +97,9 @@ func (c *Core[ID, Addr]) ChangeIdentity(next ID, rt Runtime[ID]) error {
 	if !ran {
 		c.suspicions.restart()
 	}
+	if c.self.phase == phaseDefunct {
+		c.merger.withdrawVerdicts()
+	}
 	c.self.become(next)
 	c.restartTasks()
 	if ran && old.ID.Addr() != next.Addr() { // only we know that nobody will answer there any more
@@ -109,14 +112,17 @@ func (c *Core[ID, Addr]) ChangeIdentity(next ID, rt Runtime[ID]) error {
 }
 
 // ReuseIdentity goes on with an identity that was declared down and could not be
-// renewed. Members that remember the verdict will repeat it. It returns [ErrNotUndead]
-// if we are not down, and [ErrLeft] after [Core.Leave].
+// renewed. Members that remember the verdict will repeat it. The core withdraws its own
+// verdicts, because it was probably cut off when it reached them: those members are back as soon
+// as they answer or another member lists them. It returns [ErrNotUndead] if we are not down, and
+// [ErrLeft] after [Core.Leave].
 func (c *Core[ID, Addr]) ReuseIdentity(rt Runtime[ID]) error {
 	c.begin(rt)
 	defer c.end()
 	if err := c.self.reuse(); err != nil {
 		return err
 	}
+	c.merger.withdrawVerdicts()
 	c.finish()
 	c.contacts.rearm()
 	return nil

@@ -109,6 +109,9 @@ func (n *notices[ID, Addr]) addDead(dead deadMember[ID]) {
 	n.recentlyDead = append(n.recentlyDead, dead)
 }
 
+// forgetDead ends the repeated notices to members that we have declared down.
+func (n *notices[ID, Addr]) forgetDead() { n.recentlyDead = nil }
+
 // notifyAgain tells one member in a period that it is down, each in turn: after a mass failure, packets
 // to all of them would be most of the traffic. A member that is back learns of the verdict once, by a
 // turn-undead that asks nothing of it. Rule 4.11.
