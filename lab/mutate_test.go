@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -75,6 +76,23 @@ func TestSampleDoesNotDependOnOtherMutants(t *testing.T) {
 		other := slices.IndexFunc(someMutants, func(x mutate.Mutant) bool { return !slices.Contains(want, x) })
 		if got := m.choose(slices.Delete(slices.Clone(someMutants), other, other+1)); !slices.Equal(got, want) {
 			t.Errorf("seed %d: %v, but %v without %v", first, want, got, someMutants[other])
+		}
+	}
+}
+
+func TestEveryPartOfANodeHasMutants(t *testing.T) {
+	root, targets, err := findTargets(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	sources, err := filepath.Glob(filepath.Join(root, nodeParts, "*", "*.go"))
+	if err != nil || len(sources) == 0 {
+		t.Fatalf("found %d files of parts: %v", len(sources), err)
+	}
+	for _, source := range sources {
+		part := nodeParts + "/" + filepath.Base(filepath.Dir(source))
+		if _, ok := targets[part]; !ok {
+			t.Fatalf("%s has no mutants", part)
 		}
 	}
 }

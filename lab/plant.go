@@ -72,7 +72,6 @@ func (a *app) patched(ctx context.Context, has bool, overlay overlayFunc, run fu
 
 // buildPatched builds this program with patches, in a directory.
 func buildPatched(ctx context.Context, dir string, write overlayFunc) (program string, err error) {
-	const module = "github.com/selkie-go/selkie"
 	root, err := goTool(ctx, "list", "-f", "{{.Dir}}", module)
 	if err != nil {
 		return "", err
