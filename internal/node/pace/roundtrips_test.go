@@ -54,17 +54,19 @@ func TestJitterRarelyCausesARepeat(t *testing.T) {
 }
 
 func TestAnswerToARepeatDelaysTheNextOneUntilThereIsASample(t *testing.T) {
-	r := NewRoundTrips(roundTrip)
-	noteOften(r, 0, ms)
-	for _, want := range []time.Duration{250 * ms, 375 * ms, 375 * ms} {
-		r.Note(member(0), 300*ms, 2)
-		assert.Equal(t, "after a repeat", r.RetryAfter(member(0)), want)
-	}
-	r.NoteBound(member(0), 80*ms, 1)
-	assert.Equal(t, "after a quicker request", r.RetryAfter(member(0)), 100*ms)
-	r.Note(member(0), ms, 1)
-	r.NoteBound(member(0), 60*ms, 1)
-	assert.Equal(t, "after a sample and a slow handler", r.RetryAfter(member(0)), roundTrip/8)
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRoundTrips(roundTrip)
+		noteOften(r, 0, ms)
+		for _, want := range []time.Duration{250 * ms, 375 * ms, 375 * ms} {
+			r.Note(member(0), 300*ms, 2)
+			assert.Equal(t, "after a repeat", r.RetryAfter(member(0)), want)
+		}
+		r.NoteBound(member(0), 80*ms, 1)
+		assert.Equal(t, "after a quicker request", r.RetryAfter(member(0)), 100*ms)
+		r.Note(member(0), ms, 1)
+		r.NoteBound(member(0), 60*ms, 1)
+		assert.Equal(t, "after a sample and a slow handler", r.RetryAfter(member(0)), roundTrip/8)
+	})
 }
 
 func TestPauseOfAMemberIsForgottenWithItsNextAnswer(t *testing.T) {
