@@ -289,3 +289,82 @@ func TestReviewLearnsOfARemovalAndCallsTheRemovedMember(t *testing.T) {
 		assert.Equal(t, "the calls", parttest.TakeReceivers(r.loop), []swim.ID{r.ids['b']})
 	})
 }
+
+// Rule A1.
+func TestSavedStateHasEachMemberOnceAndKeepsTheDismissed(t *testing.T) {
+	withRig(t, "ab", func(r *rig) {
+		r.core.Doubt(r.loop.Outbox())
+		r.hear("a")
+		r.core.Dismiss(r.ids['b'], false, r.loop.Outbox())
+		saved := make(map[swim.ID][]swim.State)
+		for u := range r.State() {
+			saved[u.ID] = append(saved[u.ID], u.State)
+		}
+		assert.Equal(t, "the records of the active member", saved[r.ids['a']], []swim.State{swim.Alive})
+		assert.Equal(t, "the records of the dismissed member", saved[r.ids['b']], []swim.State{swim.Down})
+	})
+}
+
+// Rule A4.
+func TestVerdictAfterACrashBecomesHearsayEvenIfNoDoubtIsLeft(t *testing.T) {
+	withRig(t, "abc", func(r *rig) {
+		r.Restored(afterACrash)
+		r.core.Dismiss(r.ids['c'], false, r.loop.Outbox())
+		r.hear("ab")
+		r.run(100 * time.Millisecond)
+		assert.Equal(t, "the witnesses that were asked", r.asked, "")
+		assert.Equal(t, "the verdict is hearsay", r.disowned[r.ids['c']], true)
+		r.wantOver(true)
+	})
+}
+
+// Rule A5.
+func TestLateListExtendsTheWaitAfterACrashOnlyIfThereIsAWitness(t *testing.T) {
+	for heard, isPending := range map[string]bool{"": false, "a": true} {
+		withRig(t, "ab", func(r *rig) {
+			r.hasList = false
+			r.Restored(afterACrash)
+			r.hear(heard)
+			r.run(10 * time.Second)
+			r.hasList = true
+			r.wantPending(isPending)
+		})
+	}
+}
+
+// Rule A6.
+func TestKnownMemberIsToldOnlyIfItHasBeenDownForAMinute(t *testing.T) {
+	for name, c := range map[string]struct {
+		alive   string
+		age     time.Duration
+		notices int
+	}{
+		"it is alive":           {alive: "ab", age: 70 * time.Second},
+		"it went down lately":   {alive: "a", age: 30 * time.Second},
+		"it has long been down": {alive: "a", age: 70 * time.Second, notices: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRig(t, "ab", func(r *rig) {
+				r.core.Doubt(r.loop.Outbox())
+				r.hear(c.alive)
+				r.core.Dismiss(r.ids['b'], false, r.loop.Outbox()) // This has no effect if it was heard.
+				r.run(c.age)
+				assert.Equal(t, "its packet is admitted", r.Admit(ping(r.ids['b'])), true)
+				r.run(100 * time.Millisecond)
+				assert.Equal(t, "the notices", len(r.tap.Messages()), c.notices)
+			})
+		})
+	}
+}
+
+// Rule A6.
+func TestStrangersBeyondTheLimitAreAdmittedWithoutANotice(t *testing.T) {
+	withRig(t, "a", func(r *rig) {
+		r.run(11 * time.Second)
+		for i := range maxStrangers + 1 {
+			old := idOf(t, 'A'+rune(i), time.Now().Add(-time.Hour))
+			assert.Equal(t, "the stranger is admitted", r.Admit(ping(old)), i == maxStrangers)
+		}
+		assert.Equal(t, "the strangers", len(r.strangers), maxStrangers)
+	})
+}

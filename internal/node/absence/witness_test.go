@@ -46,3 +46,8 @@ func TestQuestionNamesALimitedNumberOfMembers(t *testing.T) {
 		assert.Equal(t, "the error", err, want)
 	}
 }
+
+func TestAnswerWithAnUnknownFateIsRefused(t *testing.T) {
+	_, err := readAnswer(fateReport{fate: numFates}.append(nil), 1)
+	assert.WantError(t, "the error", err, errMalformed)
+}

@@ -85,6 +85,10 @@ var transitions = []transition{
 		cfg:  Config{IsForeign: true}, from: "maps", input: all(hear(ann)), to: "joined, alone",
 	},
 	{
+		name:  "J2 a node that has heard a member which is not active yet starts no cluster at once",
+		given: all(hearsRejection), from: "maps", input: all(after(seedTime - time.Millisecond)), to: "maps",
+	},
+	{
 		name:  "J3 members that start together take the maps of the oldest after two quiet passes",
 		given: all(hear(ben), hear(ann)), from: "maps", input: all(searchFinds(nil)), to: "joined",
 		outputs: []string{"search [ann ben pause pause]"},
@@ -159,6 +163,10 @@ var transitions = []transition{
 	{
 		name:  "J4 a node's own copy does not stand for the maps of another cluster",
 		given: all(ownCopy, restart, hear(ann)), from: "maps", input: all(becomes(ann, swim.Down), after(time.Hour)), to: "maps",
+	},
+	{
+		name:  "J4 a node that was alone waits for a member that it has heard, once it joins a cluster",
+		given: all(after(seedTime), hear(ben), restart), from: "maps", input: all(becomes(ben, swim.Down), after(time.Hour)), to: "maps",
 	},
 	{
 		name:  "J5 the list of the source ends the wait",
@@ -309,6 +317,10 @@ var transitions = []transition{
 		input: all(hear(ann), becomes(ann, swim.Down)), to: "joined, alone, lost source",
 	},
 	{
+		name: "J8 a node on foca's wire has nothing to catch up with",
+		cfg:  Config{IsForeign: true}, given: all(after(seedTime)), from: "joined, alone", input: all(hear(ann)), to: "joined, alone",
+	},
+	{
 		name:  "J9 Join waits for its own seed",
 		given: all(hear(ann), listOf(ann), mapsOfAnn, hear(ben), joins(ben), mapsOfAnn, listOf(ann)), from: "joined, refreshing",
 		input: all(mapsOfBen, listOf(ben)), to: "joined",
@@ -331,6 +343,11 @@ var transitions = []transition{
 		name:  "J10 members that start together wait for a remembered one as for a seed",
 		given: all(remembered(ann), hear(ben), searchFinds(nil), after(seedTime)), from: "maps", input: all(searchFinds(nil)), to: "joined",
 		outputs: []string{"search [ben pause]"},
+	},
+	{
+		name:  "J10 a node stops asking for the maps when it has them",
+		given: all(remembered(ann), hear(ben), after(time.Second), mapsOfBen, listOf(ben)), from: "joined",
+		input: all(after(time.Minute)), to: "joined",
 	},
 	{
 		name:  "J11 the list and the tags of a member that has joined count during the copy",
@@ -385,4 +402,16 @@ func TestTransitions(t *testing.T) {
 			assert.Equal(t, "the outputs", r.outputs, tr.outputs)
 		})
 	}
+}
+
+// Rule J5.
+func TestPageThatDoesNotEndTheListIsNotEnough(t *testing.T) {
+	r := newRig(t, Config{})
+	r.apply(hear(ann), mapsOfAnn)
+	r.members.notePage(listPage{from: ann})
+	r.Advance(r.now)
+	assert.Equal(t, "the state after a random sample", r.state(), "list")
+	r.members.notePage(listPage{from: ann, wasReading: true})
+	r.Advance(r.now)
+	assert.Equal(t, "the state after the last page", r.state(), "joined")
 }

@@ -166,6 +166,9 @@ func hear(id swim.ID) input {
 	}
 }
 
+// hearsRejection lets the node hear a member that rejects its generation, and so is not active.
+func hearsRejection(r *rig) { r.hasHeard = true }
+
 // saved adds a member of a saved state, which has not answered.
 func saved(id swim.ID) input {
 	return func(r *rig) {

@@ -272,3 +272,54 @@ func TestBurstsGrowOnlyWhileTheyCauseNoQueue(t *testing.T) {
 		assert.Equal(t, "bursts after a cut", []int{next(0), next(50 * ms), next(200 * ms)}, []int{32, 4, 1})
 	})
 }
+
+func TestOnlyBulkDataThatWaitsIsABacklog(t *testing.T) {
+	for name, took := range map[string]time.Duration{"a prompt member": ms, "a slow member": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			withBudget(t, func(t *testing.T, b *Budget) {
+				small := acquire(t, b, message(0))
+				time.Sleep(took)
+				small.Answered()
+				defer acquire(t, b, value(0, Bulk)).End()
+				assert.Equal(t, "backlog beside a value in flight", b.HasBacklog(), false)
+				defer b.enqueue(value(0, Bulk)).End()
+				assert.Equal(t, "backlog beside a value that waits", b.HasBacklog(), true)
+			})
+		})
+	}
+}
+
+func TestStreamsAreLimitedHoweverLargeTheWindowIs(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		stream := Transmission{To: member(0), Class: Exchange, IsStream: true}
+		defer acquire(t, b, stream).End()
+		b.window.size = maxWindow
+		for range maxStreams - 1 {
+			assert.Equal(t, "a stream within the limit is admitted", isAdmitted(b, stream), true)
+		}
+		assert.Equal(t, "a further stream is admitted", isAdmitted(b, stream), false)
+		assert.Equal(t, "a datagram is admitted", isAdmitted(b, message(0)), true)
+	})
+}
+
+func TestSlowMembersAreForgotten(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		sendValue(t, b, 0, time.Second)
+		b.Prune()
+		assert.Equal(t, "slow members", len(b.slow), 1)
+		time.Sleep(memory + ms)
+		b.Prune()
+		assert.Equal(t, "slow members later", len(b.slow), 0)
+	})
+}
+
+func TestDatagramOverAConnectionTakesRoomForTheWholeGracePeriod(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		b.OverConnections()
+		large := Transmission{To: member(0), Class: Exchange, Bytes: initialWindow}
+		defer acquire(t, b, large).End()
+		began := time.Now()
+		acquire(t, b, large).End()
+		assert.Equal(t, "wait", time.Since(began), b.grace+b.trips.target)
+	})
+}

@@ -360,3 +360,45 @@ func TestTableRecoversFromRandomFaults(t *testing.T) {
 		r.wantIdle()
 	}
 }
+
+func TestP4SampleHasSuspectsButNoMemberThatIsGone(t *testing.T) {
+	r := newRig(t, 4)
+	r.setStatus(Absent, r.members[0])
+	r.setStatus(Down, r.members[1])
+	r.setStatus(Suspect, r.members[2])
+	r.table.sample = sample{wanted: fanout, rest: r.members} // The order was drawn before these changes.
+	at, _ := r.table.takeFromSample(r.now)
+	assert.Equal(t, "the first member of the sample", at, r.members[2])
+}
+
+func TestP3WitnessIsTheMemberThatHasAnsweredLast(t *testing.T) {
+	r := newRig(t, 9)
+	r.setStatus(Suspect, r.members[0]) // A suspect keeps the table from being cleared.
+	for _, i := range []int{0, 2, 1, 3, 2} {
+		r.table.Hint(r.members[i], r.now)
+		r.pass(time.Second)
+	}
+	at, _, _ := r.table.bestWitness("web")
+	assert.Equal(t, "the witness", at, r.members[2])
+}
+
+func TestP7MemberThatHasMissedTwoPingsIsNoWitnessAtOnce(t *testing.T) {
+	r := newRig(t, 9)
+	r.setStatus(Suspect, r.members[0])
+	r.fail(1)
+	r.pass(3 * timeout)
+	r.setSilent(false, r.members[0])
+	r.pass(time.Second)
+	assert.Equal(t, "its answer before a period has passed", r.finding(0).Answered, 0)
+	r.pass(timeout)
+	assert.Equal(t, "it is a witness afterwards", r.finding(0).Answered != 0, true)
+}
+
+func TestEvidenceIsNotGatheredAgainWhileNothingChanges(t *testing.T) {
+	r := newRig(t, 9)
+	r.fail(1)
+	r.pass(10 * time.Second)
+	before := r.table.Evidence()
+	r.pass(10 * time.Second)
+	assert.Equal(t, "the evidence is the same pointer", r.table.Evidence() == before, true)
+}
