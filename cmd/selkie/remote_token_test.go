@@ -171,6 +171,8 @@ func TestMapWatchPrintsWhatItMissedDuringAChangeOfItsToken(t *testing.T) {
 		added   = `{"key":"added","value":"Mg==","value_text":"2"}`
 	)
 	g := newTokenAgent(t,
+		answering("{}"),
+		havingMapBytes(maxSnapshotBytes+1),
 		revokingAfter(kept+"\n"+deleted+"\n"+kept+"\n", "second", "second"),
 		answering(`{"snapshot":true,"entries":[`+kept+","+added+"]}\n"),
 	)

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"iter"
+	"net/http"
+
+	"github.com/selkie-go/selkie/client"
+)
+
+// maxSnapshotBytes is the size of an agent's maps up to which a watch begins with batches. Their
+// snapshot is one line, and reading it takes about eight times the size of the map in memory.
+const maxSnapshotBytes = 4 << 20
+
+const missedDeletionsWarning = "the agent gives no snapshot of the map, so a key that was deleted just now may go unreported"
+
+// watchMap prints the entries of a map, and then each change. After a change of the token, it asks
+// for batches, whose snapshot shows what it has missed.
+func (a *app) watchMap(ctx context.Context, name string) error {
+	agent, err := a.dial()
+	if err != nil {
+		return err
+	}
+	isIncomplete := a.whyIncomplete(ctx) != ""
+	if isIncomplete {
+		a.warn(incompleteWarning)
+	}
+	// An agent that is still looking for its cluster lets a request for batches wait.
+	beginsWithBatches := !isIncomplete && a.prefersBatches(ctx, agent)
+	wasInterrupted := false
+	open := func(r *remote) iter.Seq2[client.Batch, error] {
+		switch {
+		case wasInterrupted:
+			return batchesOrEntries(ctx, r, name, func() { a.warn(missedDeletionsWarning) })
+		case beginsWithBatches:
+			return batchesOrEntries(ctx, r, name, func() {})
+		}
+		return asBatches(r.WatchMap(ctx, name))
+	}
+	printed := make(mapDigest)
+	for batch, err := range follow(ctx, a, open, false, func() { wasInterrupted = true }) {
+		if err != nil {
+			return err
+		}
+		entries := batch.Entries
+		switch {
+		case wasInterrupted:
+			entries = printed.update(batch)
+		case agent.tokenFile != nil: // Otherwise the stream cannot begin anew.
+			printed.update(batch)
+		}
+		for _, e := range entries {
+			if err := a.printEntry(e); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// prefersBatches reports whether a proxy may be in the way, and a snapshot is cheap. Unlike the
+// plain stream, that of batches is never silent for so long that a proxy closes it. It ignores
+// errors, which the next request reports.
+func (a *app) prefersBatches(ctx context.Context, agent *remote) bool {
+	if agent.path != "" {
+		return false
+	}
+	stats, err := ask(ctx, a, answerTime, (*client.Client).Stats)
+	return err == nil && stats.MapBytes <= maxSnapshotBytes
+}
+
+// batchesOrEntries returns the batches of a map. If the agent is too old for them or cannot vouch
+// for a snapshot, it calls fallingBack and returns the plain stream.
+func batchesOrEntries(ctx context.Context, r *remote, name string, fallingBack func()) iter.Seq2[client.Batch, error] {
+	return func(yield func(client.Batch, error) bool) {
+		for batch, err := range r.WatchMapBatches(ctx, name) {
+			status := statusOfRefusal(err)
+			if status == http.StatusBadRequest || status == http.StatusServiceUnavailable {
+				fallingBack()
+				asBatches(r.WatchMap(ctx, name))(yield)
+				return
+			}
+			wantsMore := yield(batch, err)
+			if !wantsMore {
+				return
+			}
+		}
+	}
+}
+
+// asBatches makes a batch of each entry.
+func asBatches(entries iter.Seq2[client.Entry, error]) iter.Seq2[client.Batch, error] {
+	return func(yield func(client.Batch, error) bool) {
+		entries(func(e client.Entry, err error) bool {
+			return yield(client.Batch{Entries: []client.Entry{e}}, err)
+		})
+	}
+}
