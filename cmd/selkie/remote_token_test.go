@@ -147,6 +147,18 @@ func TestSeeOutlivesAChangeOfItsToken(t *testing.T) {
 	}
 }
 
+func TestSeeTellsThePageThatTheAgentRefusesItsToken(t *testing.T) {
+	g := newTokenAgent(t, changingAfter("{}", "second", "first"))
+	agent, err := g.app.dial()
+	assert.Must(t, err)
+	_, err = g.app.overview(t.Context())
+	assert.Must(t, err)
+	w := httptest.NewRecorder()
+	agent.pass(w, httptest.NewRequest(http.MethodGet, "/api/v1/overview", nil))
+	assert.Equal(t, "the status", w.Code, http.StatusBadGateway)
+	assert.Equal(t, "the header", w.Header().Get("Proxy-Status"), "selkie; received-status=401")
+}
+
 func TestWatchPrintsASnapshotAfterAChangeOfItsToken(t *testing.T) {
 	for _, reconnects := range []bool{false, true} {
 		before := eventLine("snapshot", "start", true) + eventLine("up", "before", true)

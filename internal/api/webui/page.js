@@ -31,6 +31,7 @@ async function readOverview() {
 
 // describeFailure says in a few words why the page is not live.
 function describeFailure() {
+  if (failure?.isRefusalOfSee) return "The agent refuses the token of selkie see";
   if (failure?.status !== 401 && failure?.status !== 403) return "The agent does not answer";
   if (storedToken()) return "The agent refuses the token";
   return failure.status === 401 ? "The agent needs a token" : "The agent refuses access";

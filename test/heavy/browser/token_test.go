@@ -84,6 +84,28 @@ func TestPageGivesTheReasonOfARefusalThatNoTokenHasCaused(t *testing.T) {
 	assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
 }
 
+func TestPageOfSeeTellsARefusedTokenFromADeadAgent(t *testing.T) {
+	dir := t.TempDir()
+	agent, endpoint := startWithTokens(t, dir)
+	copied := writeToken(t, dir, "copy", readToken)
+	see := start(t, build(t, "./cmd/selkie"), "see", "--admin", endpoint, "--admin-token-file", copied)
+	b := newTab(t)
+	b.do(chromedp.Navigate(see.addr))
+	b.says("headline", "This agent is alone")
+
+	const nextToken = "the-next-token-of-a-reader"
+	writeToken(t, dir, "read", nextToken)
+	b.says("headline", "The agent refuses the token of selkie see")
+	b.says("failure", "--admin-token-file")
+	assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
+
+	writeToken(t, dir, "copy", nextToken)
+	b.says("headline", "This agent is alone")
+
+	agent.Kill()
+	b.says("headline", "The agent does not answer")
+}
+
 // startWithTokens starts an agent whose token files, read and metrics, are in a directory.
 func startWithTokens(t *testing.T, dir string) (agent process, endpoint string) {
 	agent = start(t, build(t, "./cmd/selkie"), "agent", "--name", "guarded", "--bind", "127.0.0.1:0",
