@@ -28,6 +28,9 @@ func (d *Finder) HasHeard() bool { return d.heard }
 
 // IsLooking reports whether the node has a seed other than itself, or a source of seeds that has
 // given none.
+//
+// TODO: Answer this without building the status. A lone node asks on each turn of its loop, which
+// is costly with hundreds of silent seeds.
 func (d *Finder) IsLooking() bool { return !d.status().IsEmpty() || d.ExplainFruitless() != "" }
 
 // HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long

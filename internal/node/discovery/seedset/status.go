@@ -26,7 +26,11 @@ type Status struct {
 	// Refusal is the first reason that the transport has given for a seed, or zero.
 	Refusal tcplink.Refusal
 	reasons []reason
+	added   map[seedReason]bool // A node may have a thousand seeds, and some of them twice.
 }
+
+// A seedReason is why one seed did not answer.
+type seedReason struct{ seed, why string }
 
 // A reason is why some seeds did not answer.
 type reason struct {
@@ -36,14 +40,19 @@ type reason struct {
 
 func (t *Status) add(seed, why string) {
 	seed, why = printable(seed), printable(why)
+	if t.added[seedReason{seed, why}] {
+		return
+	}
+	if t.added == nil {
+		t.added = make(map[seedReason]bool)
+	}
+	t.added[seedReason{seed, why}] = true
 	i := slices.IndexFunc(t.reasons, func(r reason) bool { return r.why == why })
 	if i < 0 {
 		i = len(t.reasons)
 		t.reasons = append(t.reasons, reason{why: why})
 	}
-	if !slices.Contains(t.reasons[i].seeds, seed) {
-		t.reasons[i].seeds = append(t.reasons[i].seeds, seed)
-	}
+	t.reasons[i].seeds = append(t.reasons[i].seeds, seed)
 }
 
 // waitFor notes an attempt whose result may still change in time.
