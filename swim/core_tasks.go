@@ -16,6 +16,7 @@ func (c *Core[ID, Addr]) HandleTimer(t Timer[ID], rt Runtime[ID]) error {
 	if t.Kind == TimerSuspicion {
 		if slot, late, ok := c.suspicions.fire(t); ok {
 			c.handlePause(late)
+			c.suspicions.followSurvivors() // They may have fallen silent since the last input.
 			c.merger.judge(slot)
 			c.finish()
 		}
@@ -107,6 +108,7 @@ func (c *Core[ID, Addr]) finish() {
 		c.contacts.rearm()
 	}
 	c.renewIfDue()
+	c.suspicions.followSurvivors()
 	c.join.announceToReturned()
 	c.holds.follow()
 	c.gossip.schedule()

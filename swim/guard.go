@@ -134,7 +134,7 @@ func (g *Guard[ID, Addr]) begin() {
 	}
 	g.self, g.now, g.health = c.self, c.now, c.health.score
 	g.probe, g.stallLimit = c.detector.probe, c.health.stallLimit()
-	g.stats = countersBefore{evicted: c.stats.Evicted, pauses: c.stats.Pauses, queued: c.queue.updates.len()}
+	g.stats = countersBefore{evicted: c.stats.Evicted, pauses: c.stats.Pauses, failed: c.stats.ProbesFailed, queued: c.queue.updates.len()}
 	g.peak = max(g.peak, c.members.len())
 	active := len(g.up)
 	g.input = inputRecord[ID]{fewest: active, most: active}
@@ -171,7 +171,8 @@ type Change[ID any] struct {
 // countersBefore are counters as they were before an input.
 type countersBefore struct {
 	evicted, pauses uint64
-	queued          int // updates to tell
+	failed          uint64 // probes
+	queued          int    // updates to tell
 }
 
 // Watch returns a runtime that tells the guard of all calls, and forwards them to rt.

@@ -153,9 +153,26 @@ func (g *Guard[ID, Addr]) checkHealth() {
 	if want := max(0, min(g.health, c.cfg.MaxHealth)-1); g.probe.running && g.probe.acked && score != want {
 		g.violated("S36", "after a probe that was answered the health score is %d, not %d", score, want)
 	}
+	if c.stats.ProbesFailed != g.stats.failed {
+		g.checkFailedProbe()
+	}
 	factor := 1 + min(max(score, 0), max(c.cfg.MaxHealth, 0))
 	verdict, ask := c.timers.tasks[TimerProbe].due.Sub(c.now), c.timers.tasks[TimerIndirect].due.Sub(c.now)
 	if verdict != multiple(c.cfg.Period, factor) || ask != multiple(c.cfg.RoundTrip, factor) {
 		g.violated("S36", "a probe takes %v and asks after %v, at health score %d", verdict, ask, score)
+	}
+}
+
+// checkFailedProbe checks that a failed probe lowers the health score if a nack came in time, and
+// only then (rule 3.10).
+func (g *Guard[ID, Addr]) checkFailedProbe() {
+	c := g.core
+	before := min(g.health, max(c.cfg.MaxHealth, 0))
+	hasNack := g.probe.nacks && g.probe.silent() < len(g.probe.helpers) && c.cfg.LongestPause != Off
+	switch score := c.health.score; {
+	case hasNack && score != max(0, before-1):
+		g.violated("S36", "after a failed probe with a nack, the health score went from %d to %d", before, score)
+	case !hasNack && score < before:
+		g.violated("S36", "after a failed probe without a nack, the health score fell from %d to %d", before, score)
 	}
 }

@@ -98,7 +98,7 @@ func (s *sender[ID, Addr]) firstRecord(to uint32, h *Header[ID], with content) (
 		first = s.members.refuted(h.About)
 	}
 	switch {
-	case first != none && (first == to || s.members.at(first).mayBeSent(with&withTarget != 0)):
+	case first != none && (first == to || s.suspicions.mayBeSent(s.members.at(first), with&withTarget != 0)):
 		return first, first
 	case h.Message == MessageNack:
 		return none, s.members.slotOf(h.About) // a nack that begins with the target's record accuses it
