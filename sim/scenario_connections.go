@@ -50,7 +50,7 @@ func (w *scenarioWorld) hangNewcomers() {
 	w.Run(10 * time.Second)
 	heard := w.countNotifications(nil, old)
 	w.each(hung, (*Node).Pause)
-	w.mustDeclareDown(old, hung, 20*time.Second)
+	w.mustDeclareDown("L22", old, hung, 20*time.Second)
 	w.each(hung, (*Node).Resume)
 	w.mustAgree("L22", time.Minute)
 	w.check("L22", heard.downs == 0, "%d downs of members that did not hang, the last: %s", heard.downs, heard.last)
@@ -61,7 +61,7 @@ func (w *scenarioWorld) splitAndHeal(minority Set) {
 	majority, end := w.others(minority), w.now.Add(2*time.Minute)
 	heard := w.countNotifications(majority, majority)
 	cut := w.Partition(majority, minority)
-	w.mustDeclareDown(majority, minority, 90*time.Second)
+	w.mustDeclareDown("L22", majority, minority, 45*time.Second)
 	w.Run(end.Sub(w.now))
 	cut.End()
 	w.mustAgree("L22", time.Minute)
@@ -69,8 +69,8 @@ func (w *scenarioWorld) splitAndHeal(minority Set) {
 }
 
 // mustDeclareDown runs the world until no observer holds any of the lost nodes active.
-func (w *scenarioWorld) mustDeclareDown(observers, lost Set, within time.Duration) {
-	w.check("L22", w.RunUntil(within, func() bool {
+func (w *scenarioWorld) mustDeclareDown(invariant string, observers, lost Set, within time.Duration) {
+	w.check(invariant, w.RunUntil(within, func() bool {
 		for _, observer := range observers {
 			for _, n := range lost {
 				if w.Node(n).activeAt(w.Node(observer)) {

@@ -86,6 +86,9 @@ func TestScenariosCanFail(t *testing.T) {
 		{scenario: tombstones, condition: "more tombstones are allowed", invariant: "L16",
 			profile: func(c *swim.Config) { c.MaxTombstones = 5000 },
 			spoil:   func(w *scenarioWorld) { w.Halt = func(Violation) bool { return true } }},
+		{scenario: zoneOutage, condition: "members follow the papers", invariant: "L23",
+			profile: func(c *swim.Config) { c.LongestPause = swim.Off },
+			spoil:   func(w *scenarioWorld) { w.Halt = func(Violation) bool { return true } }},
 		{scenario: unnamedClusters, condition: "an owner announces a node to the other cluster", invariant: "S32",
 			spoil: func(w *scenarioWorld) {
 				w.After(2*time.Minute, func() {

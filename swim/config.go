@@ -81,8 +81,8 @@ type Config struct {
 	// Lifeguard's beta. If zero, 6; at most 100; 1 makes all suspicions equally long.
 	MaxSuspicion int
 	// Confirmations is how many members besides the first have to accuse a suspect for the
-	// shortest timeout: Lifeguard's K. In a small cluster fewer are enough. If zero, 3, which
-	// is the most; [Off] gives every suspect the shortest timeout.
+	// shortest timeout: Lifeguard's K. Fewer are enough if fewer members are alive. If zero, 3,
+	// which is the most; [Off] gives every suspect the shortest timeout.
 	Confirmations int
 	// LongestPause is how long a member may be silent, because its machine or its network
 	// paused, without being declared down, even if many members cannot reach it. If its
@@ -90,7 +90,8 @@ type Config struct {
 	// periods; [Off] gives every suspect the timeouts above.
 	//
 	// It determines detection time: all members know of a dead machine about a Period after
-	// it.
+	// it. A partition that lasts longer leads to verdicts too. Unless it is Off, the survivors of
+	// many failures rely on each other, and do not take the silence of the dead for their own fault.
 	LongestPause time.Duration
 	// RestartGrace is how long a member whose process is gone stays a suspect. If a new process is
 	// back at its address by then, it has restarted, and was never down. If zero, 750 ms, but

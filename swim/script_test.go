@@ -180,6 +180,11 @@ func (s *script) command(verb string, args []string, line string) error {
 		return do(func(core core, rt runtime) error { return core.ChangeIdentity(identity(s.t, arg(1)), rt) })
 	case "reuse":
 		return do(func(core core, rt runtime) error { return core.ReuseIdentity(rt) })
+	case "doubt": // doubt a: a only remembers its members
+		return do(func(core core, rt runtime) error {
+			core.Doubt(rt)
+			return nil
+		})
 	case "metadata": // metadata b 3
 		version, err := strconv.ParseUint(arg(1), 10, 64)
 		if err != nil {
@@ -401,6 +406,8 @@ func configure(t *testing.T, cfg Config, settings []string) Config {
 			cfg.Confirmations = number(t, value)
 		case "health":
 			cfg.MaxHealth = number(t, value)
+		case "longest-pause":
+			cfg.LongestPause = duration(t, value)
 		case "deaf":
 			cfg.DeafLimit = duration(t, value)
 		case "forget":
