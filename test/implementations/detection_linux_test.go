@@ -36,6 +36,27 @@ func BenchmarkDetection(b *testing.B) {
 	}
 }
 
+// BenchmarkHalfLosesPower measures the seconds until all survivors have declared all dead members
+// down, after five of ten machines have lost power at once. It has the requirements of
+// BenchmarkDetection, and takes one sample in a new cluster for each -count.
+func BenchmarkHalfLosesPower(b *testing.B) {
+	const size = 10
+	c := newClusters(b, size)
+	pass(10*time.Second + rand.N(time.Second)) // The joins settle, and the probes have any phase.
+	victims := rand.Perm(size)[:size/2]
+	var rules []string
+	for _, i := range victims {
+		rules = append(rules, around(netns.Host(i))...)
+	}
+	began := time.Now()
+	c.network.Lose(b, rules...)
+	for _, name := range libraries {
+		milliseconds := c.awaitLast(b, name, victims, began, func(l *life) moments { return l.downs })
+		b.ReportMetric(milliseconds/1000, name+"-s/all")
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
 // BenchmarkCutLink cuts the link between two members for 15 s, while they reach each
 // other through the rest. It reports how many deaths are reported: all are false.
 func BenchmarkCutLink(b *testing.B) {
@@ -181,7 +202,7 @@ func (c *clusters) signal(tb testing.TB, i int, s syscall.Signal) {
 
 // silenced imitates a machine that loses power.
 func (c *clusters) silenced(tb testing.TB, i int) {
-	c.network.Lose(tb, fmt.Sprintf("ip saddr %v drop", netns.Host(i)), fmt.Sprintf("ip daddr %v drop", netns.Host(i)))
+	c.network.Lose(tb, around(netns.Host(i))...)
 }
 
 func (c *clusters) connected(tb testing.TB, _ int) { c.network.Lose(tb) }
@@ -198,6 +219,11 @@ func (c *clusters) unaddressed(tb testing.TB, i int) {
 
 func (c *clusters) addressed(tb testing.TB, i int) {
 	c.network.Ports[i].Run(tb, "", "ip", "link", "set", "eth0", "up")
+}
+
+// around returns the rules that drop all packets from and to a member.
+func around(x netip.Addr) []string {
+	return []string{fmt.Sprintf("ip saddr %v drop", x), fmt.Sprintf("ip daddr %v drop", x)}
 }
 
 // between returns the rules that drop all packets between two members.

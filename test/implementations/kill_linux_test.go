@@ -69,6 +69,9 @@ func (c *clusters) awaitLast(b *testing.B, name string, victims []int, began tim
 	b.Helper()
 	var last time.Duration
 	for i, l := range c.members[name] {
+		if slices.Contains(victims, i) {
+			continue
+		}
 		for _, victim := range victims {
 			await(b, fmt.Sprintf("member %d of %s knows that %d is gone", i, name, victim), func() bool {
 				l.mu.Lock()
@@ -78,7 +81,7 @@ func (c *clusters) awaitLast(b *testing.B, name string, victims []int, began tim
 					at = l.downs[netns.Host(victim)]
 				}
 				last = max(last, at.Sub(began))
-				return at.After(began) || slices.Contains(victims, i)
+				return at.After(began)
 			})
 		}
 	}

@@ -45,12 +45,12 @@ func (c *tlsCrowd) awaitTurn() {
 
 // A crowdedPort lets the handshakes of its callers wait.
 type crowdedPort struct {
-	*mem.Conn
+	selkie.StreamTransport
 	crowd *tlsCrowd
 }
 
 func (p crowdedPort) Accept() (net.Conn, error) {
-	conn, err := p.Conn.Accept()
+	conn, err := p.StreamTransport.Accept()
 	return &crowdedConn{Conn: conn, crowd: p.crowd}, err
 }
 
@@ -69,14 +69,15 @@ func (c *crowdedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// join starts all members at once, and waits until they know each other.
-func (c *tlsCrowd) join(t *testing.T, size int) {
-	ca, network := certtest.NewCA("ca"), mem.NewNetwork()
+// joinCrowd starts all members at once, and waits until they know each other.
+func joinCrowd[N nodetest.Network](t *testing.T, network N, size int) *tlsCrowd {
+	c := &tlsCrowd{}
+	ca := certtest.NewCA("ca")
 	for i := range size {
 		own := ca.Issue(certtest.Member()).Config(ca)
 		own.CurvePreferences = []tls.CurveID{tls.CurveP256} // the cheapest in real time
 		n := nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), func(cfg *selkie.Config) {
-			cfg.Name, cfg.Transport = fmt.Sprint("node-", i), crowdedPort{cfg.Transport.(*mem.Conn), c}
+			cfg.Name, cfg.Transport = fmt.Sprint("node-", i), crowdedPort{cfg.Transport.(selkie.StreamTransport), c}
 		}, nodetest.OverTCP(t, tcp.Config{TLS: func() *tls.Config { return own }}))
 		go func() {
 			for e := range n.Watch(t.Context()) {
@@ -88,6 +89,7 @@ func (c *tlsCrowd) join(t *testing.T, size int) {
 		c.nodes = append(c.nodes, nodetest.Receive(n, nodetest.Echo))
 	}
 	nodetest.Settle(t, c.nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == size && n.Ready() == nil })
+	return c
 }
 
 // write lets each member write 100 bytes every five seconds, and checks that the last writes arrive
@@ -129,8 +131,8 @@ func TestFigureOfHandshakes(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
-		c, began := &tlsCrowd{}, time.Now()
-		c.join(t, *tlsMembers)
+		began := time.Now()
+		c := joinCrowd(t, mem.NewNetwork(), *tlsMembers)
 		c.report(t, fmt.Sprint("joined after ", time.Since(began)))
 		c.write(t, 3)
 		if handshakes, _ := c.report(t, "after the writes"); handshakes > 30 {
@@ -154,13 +156,46 @@ func TestFigureOfHandshakes(t *testing.T) {
 	})
 }
 
+// The survivors of an outage look for each other, which must not connect each of them to all the
+// others. Rules 3.13 and 12.3.
+func TestLossOfAZoneTakesFewHandshakes(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
+	const size, survivors = 100, 50
+	synctest.Test(t, func(t *testing.T) {
+		network := nodetest.NewSimulatedLAN()
+		c := joinCrowd(t, network, size)
+		time.Sleep(30 * time.Second)
+
+		before := c.handshakes.Load()
+		began := time.Now()
+		for _, n := range c.nodes[survivors:] {
+			network.Host(n.Self().Addr()).PowerOff()
+		}
+		for _, n := range c.nodes[survivors:] {
+			assert.Must(t, n.Close())
+		}
+		nodetest.Settle(t, c.nodes[:survivors], func(n *selkie.Node) bool {
+			return nodetest.Count(n, selkie.Down) == size-survivors
+		})
+		took := time.Since(began)
+		time.Sleep(time.Minute - took)
+
+		handshakes := float64(c.handshakes.Load()-before) / survivors
+		t.Logf("all know after %v, with %.1f handshakes per survivor in the first minute", took, handshakes)
+		if handshakes > 15 {
+			t.Errorf("%.1f handshakes per survivor, want at most 15", handshakes)
+		}
+		assert.Equal(t, "verdicts", c.deaths.Load(), survivors*(size-survivors))
+	})
+}
+
 func TestSurveyOfALargeClusterTakesFewHandshakes(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	const size = 45
 	synctest.Test(t, func(t *testing.T) {
-		c := &tlsCrowd{}
-		c.join(t, size)
+		c := joinCrowd(t, mem.NewNetwork(), size)
 		time.Sleep(10 * time.Second)
 		before, tested := c.handshakes.Load(), make(map[string]int)
 		for r := range c.nodes[0].RequestAll(t.Context(), []byte(inspect.SurveyQuestion), c.nodes[0].Members()) {

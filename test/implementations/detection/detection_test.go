@@ -2,11 +2,8 @@ package detection
 
 import (
 	"flag"
-	"maps"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,45 +54,19 @@ func TestFigureOfACutOfFourSeconds(t *testing.T) {
 // long each other member first declared that one down, if it did.
 func cutOff(t *testing.T, l library, seed uint64, lasts time.Duration) (verdicts []time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
-		defer time.Sleep(3 * time.Minute) // The last connections time out.
-		random := rand.New(rand.NewPCG(seed, 0))
-		within := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d))) }
-		network := simnet.New(seed, simnet.Conditions{Latency: 250 * time.Microsecond})
-		victim := addrOf(1 + random.IntN(*size-1))
-
-		var mu sync.Mutex
-		declared := make(map[netip.AddrPort]time.Time)
-		var members []member
-		for i := range *size {
-			observer := addrOf(i)
-			m := l.start(t, network.Host(observer).Listen(), func(down netip.AddrPort) {
-				mu.Lock()
-				defer mu.Unlock()
-				if down == victim && observer != victim && declared[observer].IsZero() {
-					declared[observer] = time.Now()
-				}
-			})
-			defer m.stop()
-			members = append(members, m)
-			time.Sleep(within(2 * time.Second)) // The timers of the members must be out of step.
-		}
-		for slices.ContainsFunc(members, func(m member) bool { return m.count() < *size }) {
-			time.Sleep(time.Second)
-		}
-		time.Sleep(10*time.Second + within(10*time.Second))
+		c := newCluster(seed)
+		defer c.stop()
+		victim := addrOf(1 + c.random.IntN(*size-1))
+		c.start(t, l, *size)
 
 		began := time.Now()
-		network.Change(func(c *simnet.Conditions) {
-			c.Cut = simnet.Cutting(simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool {
+		c.network.Change(func(conditions *simnet.Conditions) {
+			conditions.Cut = simnet.Cutting(simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool {
 				return time.Since(began) < lasts && (from == victim || to == victim)
 			})
 		})
 		time.Sleep(lasts + 10*time.Second)
-		mu.Lock()
-		defer mu.Unlock()
-		for at := range maps.Values(declared) {
-			verdicts = append(verdicts, at.Sub(began))
-		}
+		verdicts = c.timesOf(began, func(v verdict) bool { return v.about == victim && v.by != victim })
 	})
 	return verdicts
 }

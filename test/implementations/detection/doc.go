@@ -1,6 +1,8 @@
 // Package detection compares selkie with hashicorp/memberlist on a simulated network, where hundreds
-// of samples are cheap: how soon a dead machine is declared down, and how often a short cut has the
-// same effect. The benchmarks are tests, because package synctest needs a test.
+// of samples are cheap: how soon a dead machine is declared down, how often a short cut has the same
+// effect, and how long it takes if many machines die together. The benchmarks are tests, because
+// package synctest needs a test.
 //
-//	go test ./test/implementations/detection -v -runs 200
+//	go test ./test/implementations/detection -v -run 'ADeadMachine|ACut' -runs 200
+//	go test ./test/implementations/detection -v -run CorrelatedFailures -full -runs 15 -timeout 30m
 package detection
