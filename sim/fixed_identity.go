@@ -91,7 +91,7 @@ func (o *oracle) checkReused(n *Node) {
 // checkWithdrawn checks that a process does not repeat a verdict from before it reused its identity
 // (S46).
 func (o *oracle) checkWithdrawn(n *Node, p *swim.Packet[ID]) {
-	if len(n.seen.withdrawn) == 0 || !o.honest {
+	if len(n.seen.withdrawn) == 0 || !o.honest || o.w.misused { // A misusing owner may apply verdicts.
 		return
 	}
 	for _, u := range p.Updates {
