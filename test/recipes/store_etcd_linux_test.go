@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 // messages are encoded here, which spares the module the dependencies of those clients.
 type etcdStore struct {
 	b       *testing.B
+	machine *machine
 	client  *http.Client
 	servers []*daemon
 }
@@ -25,11 +27,15 @@ type etcdStore struct {
 const (
 	etcdKey           = 1 // in PutRequest, RangeRequest and WatchCreateRequest
 	etcdValue         = 2 // in PutRequest
-	etcdRangeEnd      = 2 // in RangeRequest
+	etcdRangeEnd      = 2 // in RangeRequest and WatchCreateRequest
 	etcdSerializable  = 7 // in RangeRequest
 	etcdSuccess       = 2 // in TxnRequest
 	etcdRequestPut    = 2 // in RequestOp
 	etcdCreateRequest = 1 // in WatchRequest
+	etcdGrantTTL      = 1 // in LeaseGrantRequest
+	etcdGrantID       = 2 // in LeaseGrantRequest
+	etcdKeepAliveID   = 1 // in LeaseKeepAliveRequest
+	etcdKeepAliveTTL  = 3 // in LeaseKeepAliveResponse
 )
 
 // etcdTransactionSize is etcd's default limit on the operations of a transaction.
@@ -37,10 +43,8 @@ const etcdTransactionSize = 128
 
 func startEtcdStore(b *testing.B) *etcdStore {
 	m := newMachines(b, "host 10.0.0.5")[0]
-	transport := &http.Transport{DialContext: m.dial, Protocols: new(http.Protocols)}
-	transport.Protocols.SetUnencryptedHTTP2(true)
-	b.Cleanup(transport.CloseIdleConnections)
-	s := &etcdStore{b: b, client: &http.Client{Transport: transport}}
+	s := &etcdStore{b: b, machine: m}
+	s.client = s.newClient()
 	const cluster = "n1=http://127.0.0.1:2380,n2=http://127.0.0.2:2380,n3=http://127.0.0.3:2380"
 	for i := 1; i <= storeServers; i++ {
 		clients := fmt.Sprintf("http://127.0.0.%d:2379", i)
@@ -56,6 +60,19 @@ func startEtcdStore(b *testing.B) *etcdStore {
 	return s
 }
 
+// newClient returns a client with a connection of its own.
+func (s *etcdStore) newClient() *http.Client {
+	transport := &http.Transport{DialContext: s.machine.dial, Protocols: new(http.Protocols)}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	s.b.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport}
+}
+
+// protoNumber encodes a protobuf field that holds an integer.
+func protoNumber(number byte, value int) []byte {
+	return binary.AppendUvarint([]byte{number << 3}, uint64(value))
+}
+
 // protoField encodes a protobuf field that holds bytes or a message.
 func protoField(number byte, content []byte) []byte {
 	const lengthDelimited = 2
@@ -63,23 +80,39 @@ func protoField(number byte, content []byte) []byte {
 	return append(field, content...)
 }
 
-// open sends one message to a gRPC method of the first server.
-func (s *etcdStore) open(method string, message []byte) *http.Response {
+// grpcFrame returns a message as it is sent in a body.
+func grpcFrame(message []byte) []byte {
 	const uncompressed = 0
 	header := binary.BigEndian.AppendUint32([]byte{uncompressed}, uint32(len(message)))
-	body := bytes.NewReader(slices.Concat(header, message))
-	url := "http://127.0.0.1:2379/etcdserverpb." + method
-	request, err := http.NewRequestWithContext(s.b.Context(), http.MethodPost, url, body)
-	assert.Must(s.b, err)
-	request.Header.Set("Content-Type", "application/grpc")
-	response, err := s.client.Do(request)
-	assert.Must(s.b, err)
-	return response
+	return slices.Concat(header, message)
 }
 
-// call returns the size of the answer.
+// readGRPCFrame returns the next message of a body.
+func readGRPCFrame(body io.Reader) ([]byte, error) {
+	var header [5]byte
+	if _, err := io.ReadFull(body, header[:]); err != nil {
+		return nil, err
+	}
+	message := make([]byte, binary.BigEndian.Uint32(header[1:]))
+	_, err := io.ReadFull(body, message)
+	return message, err
+}
+
+// openEtcdMethod calls a gRPC method of a server with the frames of a body.
+func openEtcdMethod(ctx context.Context, c *http.Client, server int, method string, body io.Reader) (*http.Response, error) {
+	url := fmt.Sprintf("http://127.0.0.%d:2379/etcdserverpb.%s", server, method)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, body)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", "application/grpc")
+	return c.Do(request)
+}
+
+// call sends one message to the first server, and returns the size of the answer.
 func (s *etcdStore) call(method string, message []byte) int64 {
-	response := s.open(method, message)
+	response, err := openEtcdMethod(s.b.Context(), s.client, 1, method, bytes.NewReader(grpcFrame(message)))
+	assert.Must(s.b, err)
 	defer response.Body.Close()
 	size, err := io.Copy(io.Discard, response.Body)
 	assert.Must(s.b, err)
@@ -102,7 +135,7 @@ func (s *etcdStore) readRange(key, end string) int64 {
 	return s.call("KV/Range", slices.Concat(
 		protoField(etcdKey, []byte(key)),
 		protoField(etcdRangeEnd, []byte(end)),
-		[]byte{etcdSerializable << 3, 1},
+		protoNumber(etcdSerializable, 1),
 	))
 }
 
@@ -122,8 +155,41 @@ func (s *etcdStore) importKeys(keys []string, value string) time.Duration {
 	return 0
 }
 
-func (s *etcdStore) watch(key string) bool {
-	response := s.open("Watch/Watch", protoField(etcdCreateRequest, protoField(etcdKey, []byte(key))))
+func (s *etcdStore) watch() io.ReadCloser {
+	allKeys := slices.Concat(protoField(etcdKey, []byte{0}), protoField(etcdRangeEnd, []byte{0}))
+	body := bytes.NewReader(grpcFrame(protoField(etcdCreateRequest, allKeys)))
+	response, err := openEtcdMethod(s.b.Context(), s.newClient(), 1, "Watch/Watch", body)
+	assert.Must(s.b, err)
+	_, err = readGRPCFrame(response.Body) // The first message confirms the watch.
+	assert.Must(s.b, err)
+	return response.Body
+}
+
+// acquire renews the lease as etcd's client does: on one stream, three times in a TTL.
+func (s *etcdStore) acquire(server, id int, ttl time.Duration) heldLease {
+	seconds := int(ttl.Seconds())
+	grant := slices.Concat(protoNumber(etcdGrantTTL, seconds), protoNumber(etcdGrantID, id))
+	s.call("Lease/LeaseGrant", grant)
+
+	keepAlive := grpcFrame(protoNumber(etcdKeepAliveID, id))
+	later, requests := io.Pipe()
+	s.b.Cleanup(func() { requests.Close() })
+	body := io.MultiReader(bytes.NewReader(keepAlive), later)
+	response, err := openEtcdMethod(s.b.Context(), s.newClient(), server, "Lease/LeaseKeepAlive", body)
+	assert.Must(s.b, err)
 	s.b.Cleanup(func() { response.Body.Close() })
-	return isStreaming(response)
+	readAnswer := func() error {
+		answer, err := readGRPCFrame(response.Body)
+		if err == nil && !bytes.HasSuffix(answer, protoNumber(etcdKeepAliveTTL, seconds)) {
+			return fmt.Errorf("lease %d has expired", id)
+		}
+		return err
+	}
+	assert.Must(s.b, readAnswer())
+	return heldLease{interval: ttl / 3, renew: func() error {
+		if _, err := requests.Write(keepAlive); err != nil {
+			return err
+		}
+		return readAnswer()
+	}}
 }

@@ -3,7 +3,6 @@ package recipes
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +14,8 @@ const (
 	largeValueSize = 60_000
 )
 
-// A store is a cluster of selkie or etcd that holds keys and values. All calls go to one server,
-// and fail the benchmark on an error.
+// A store is a cluster of selkie or etcd that holds keys and values. All calls go to its first
+// server over TCP, and fail the benchmark on an error.
 type store interface {
 	processes() []*daemon
 	write(key, value string)
@@ -24,8 +23,8 @@ type store interface {
 	list() (answerSize int64)
 	// importKeys writes in bulk. It returns the CPU time of the command for that, if there is one.
 	importKeys(keys []string, value string) time.Duration
-	// watch opens a stream that lasts until the benchmark ends.
-	watch(key string) (isServed bool)
+	// watch opens a stream of all changes, on a connection of its own.
+	watch() io.ReadCloser
 }
 
 // BenchmarkBesideEtcd makes the comparison in docs/performance.md for each of the selkieVariants.
@@ -36,11 +35,11 @@ func BenchmarkBesideEtcd(b *testing.B) {
 		name    string
 		measure func(*testing.B, store)
 	}{
-		{"watchers", countServedWatchers},
 		{"small", func(b *testing.B, s store) { measureValue(b, s, smallValueSize, 500) }},
 		{"large", func(b *testing.B, s store) { measureValue(b, s, largeValueSize, 100) }},
 		{"10k-keys", func(b *testing.B, s store) { measureBulk(b, s, 10_000) }},
 		{"100k-keys", func(b *testing.B, s store) { measureBulk(b, s, 100_000) }},
+		{"100-watchers", func(b *testing.B, s store) { measureDelivery(b, s, 100, s.watch) }},
 	}
 	for _, workload := range workloads {
 		b.Run(workload.name+"/etcd", func(b *testing.B) { workload.measure(b, startEtcdStore(b)) })
@@ -50,27 +49,18 @@ func BenchmarkBesideEtcd(b *testing.B) {
 			})
 		}
 	}
-}
-
-// isStreaming reports whether a server has accepted a stream and has begun its first message.
-func isStreaming(response *http.Response) bool {
-	_, err := io.CopyN(io.Discard, response.Body, 1)
-	return err == nil && response.StatusCode == http.StatusOK
-}
-
-func countServedWatchers(b *testing.B, s store) {
-	s.write("key", "value")
-	served := 0
-	for range 100 {
-		if s.watch("key") {
-			served++
-		}
+	for _, variant := range variants {
+		b.Run("64-line-watchers/"+variant.name, func(b *testing.B) {
+			s := startSelkieStore(b, variant, storeServers)
+			measureDelivery(b, s, 64, func() io.ReadCloser { return s.stream("?watch=true") })
+		})
 	}
-	b.ReportMetric(float64(served), "served")
+	b.Run("1000-leases", func(b *testing.B) { compareLeases(b, variants) })
+	b.Run("start", func(b *testing.B) { compareStarts(b, variants) })
 }
 
 func measureValue(b *testing.B, s store, size, writes int) {
-	cpu := serversCPU(b, s, func() {
+	cpu := serversCPU(b, s.processes(), func() {
 		for i := range writes {
 			s.write("key", fmt.Sprintf("%0*d", size, i))
 		}
@@ -78,7 +68,7 @@ func measureValue(b *testing.B, s store, size, writes int) {
 	reportEach(b, cpu, writes, "µs/write")
 
 	reads := 5 * writes
-	cpu = serversCPU(b, s, func() {
+	cpu = serversCPU(b, s.processes(), func() {
 		for range reads {
 			wantAnswerOfAtLeast(b, s.read("key"), size)
 		}
@@ -87,7 +77,7 @@ func measureValue(b *testing.B, s store, size, writes int) {
 }
 
 func measureBulk(b *testing.B, s store, keys int) {
-	cpu := serversCPU(b, s, func() {
+	cpu := serversCPU(b, s.processes(), func() {
 		began := time.Now()
 		commandCPU := fillStore(s, keys)
 		b.ReportMetric(time.Since(began).Seconds(), "import-s")
@@ -98,7 +88,7 @@ func measureBulk(b *testing.B, s store, keys int) {
 	b.ReportMetric(rss, "resident-MB")
 
 	const listedKeys = 300_000
-	cpu = serversCPU(b, s, func() {
+	cpu = serversCPU(b, s.processes(), func() {
 		for range listedKeys / keys {
 			wantAnswerOfAtLeast(b, s.list(), keys*smallValueSize)
 		}
@@ -106,29 +96,41 @@ func measureBulk(b *testing.B, s store, keys int) {
 	reportEach(b, cpu, listedKeys, "µs/listed-key")
 }
 
-// fillStore imports keys of 20 bytes with small values, and returns the CPU time of the command.
+// fillStore imports keys with small values, and returns the CPU time of the command.
 func fillStore(s store, count int) time.Duration {
-	keys := make([]string, count)
-	for i := range keys {
-		keys[i] = fmt.Sprintf("key-%016d", i)
-	}
-	return s.importKeys(keys, strings.Repeat("x", smallValueSize))
+	return s.importKeys(numberedKeys(0, count), smallValue())
 }
 
-// serversCPU returns the CPU time of all servers during some work and in the second after it, in
-// which they finish replicating and saving.
-func serversCPU(b *testing.B, s store, work func()) time.Duration {
-	total := func() (sum time.Duration) {
-		for _, server := range s.processes() {
-			cpu, _ := usageOf(b, server)
-			sum += cpu
-		}
-		return sum
+// keyPrefix begins each of the numberedKeys, and occurs nowhere else in an answer.
+const keyPrefix = "key-"
+
+// numberedKeys returns keys of 20 bytes.
+func numberedKeys(first, count int) []string {
+	keys := make([]string, count)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%s%016d", keyPrefix, first+i)
 	}
-	before := total()
+	return keys
+}
+
+func smallValue() string { return strings.Repeat("x", smallValueSize) }
+
+// serversCPU returns the CPU time of servers during some work and in the second after it, in which
+// they finish replicating and saving.
+func serversCPU(b *testing.B, servers []*daemon, work func()) time.Duration {
+	before := totalCPU(b, servers)
 	work()
 	time.Sleep(time.Second)
-	return total() - before
+	return totalCPU(b, servers) - before
+}
+
+// totalCPU returns the CPU time that servers have used since they started.
+func totalCPU(b *testing.B, servers []*daemon) (sum time.Duration) {
+	for _, server := range servers {
+		cpu, _ := usageOf(b, server)
+		sum += cpu
+	}
+	return sum
 }
 
 func reportEach(b *testing.B, cpu time.Duration, count int, unit string) {

@@ -2,10 +2,15 @@ package recipes
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,6 +38,13 @@ func BenchmarkWatcherMemory(b *testing.B) {
 // startWatchedAgent returns an agent with the map, and reports its peaks without watchers.
 func startWatchedAgent(b *testing.B, variant selkieVariant) *selkieStore {
 	s := startSelkieStore(b, variant, 1)
+	// The buffers of a TCP connection could take much of a stalled watcher's snapshot.
+	socket := filepath.Join(s.runtimeDir(1), "selkie", "7946.sock")
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
+	}
+	s.client = &http.Client{Transport: &http.Transport{DialContext: dial}}
+	b.Cleanup(s.client.CloseIdleConnections)
 	reportPeak(s, "empty", func() {})
 	fillStore(s, 50_000)
 	reportPeak(s, "idle", func() {})
@@ -56,15 +68,12 @@ func measureReadingWatchers(s *selkieStore, counts []int) {
 func measureStalledWatchers(s *selkieStore, counts []int) {
 	for _, count := range counts {
 		reportPeak(s, fmt.Sprint(count, "-stalled"), func() {
-			var responses []*http.Response
+			var streams []*bufio.Reader
 			for range count {
-				response, err := s.open(http.MethodGet, "?watch=batches", "")
-				assert.Must(s.b, err)
-				s.b.Cleanup(func() { response.Body.Close() })
-				responses = append(responses, response) //nolint:bodyclose // The cleanup above closes it.
+				streams = append(streams, bufio.NewReader(s.watch()))
 			}
-			for _, response := range responses {
-				assert.Equal(s.b, "the snapshot has begun", isStreaming(response), true)
+			for _, stream := range streams {
+				assert.Must(s.b, awaitSnapshot(stream))
 			}
 		})
 	}
@@ -93,21 +102,45 @@ func mirrorAtOnce(s *selkieStore, count int) {
 	assert.Must(s.b, errors.Join(errs...))
 }
 
-// mirrorMap reads the snapshot of the map, which is one long line, and leaves the stream open.
+// mirrorMap reads the snapshot of the map, and leaves the stream open.
 func mirrorMap(s *selkieStore) error {
-	response, err := s.open(http.MethodGet, "?watch=batches", "")
+	stream, err := s.open(http.MethodGet, "?watch=batches", "")
 	if err != nil {
 		return err
 	}
-	s.b.Cleanup(func() { response.Body.Close() })
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("a watcher got the status %s", response.Status)
-	}
-	lines := bufio.NewReaderSize(response.Body, 64<<10)
+	s.b.Cleanup(func() { stream.Close() })
+	return readSnapshot(bufio.NewReaderSize(stream, 64<<10))
+}
+
+// awaitSnapshot returns when the snapshot has begun. It skips the empty lines that keep a stream
+// alive until then.
+func awaitSnapshot(stream *bufio.Reader) error {
 	for {
-		_, err := lines.ReadSlice('\n')
+		first, err := stream.ReadByte()
+		if err != nil || first != '\n' {
+			return err
+		}
+	}
+}
+
+// readSnapshot reads to the end of the snapshot, which is one long line.
+func readSnapshot(stream *bufio.Reader) error {
+	if err := awaitSnapshot(stream); err != nil {
+		return err
+	}
+	for {
+		_, err := stream.ReadSlice('\n')
 		if !errors.Is(err, bufio.ErrBufferFull) {
 			return err
 		}
 	}
+}
+
+func TestAnEmptyLineIsNotTakenForASnapshot(t *testing.T) {
+	snapshot := `{"snapshot":true,"entries":[` + strings.Repeat(" ", 10_000) + "]}\n"
+	stream := bufio.NewReader(strings.NewReader("\n\n" + snapshot + "a change\n"))
+	assert.Must(t, readSnapshot(stream))
+	rest, err := io.ReadAll(stream)
+	assert.Must(t, err)
+	assert.Equal(t, "the rest of the stream", string(rest), "a change\n")
 }

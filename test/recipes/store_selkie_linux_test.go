@@ -2,11 +2,10 @@ package recipes
 
 import (
 	"cmp"
-	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,22 +18,18 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// A selkieVariant is a build of selkie with the environment of its agents.
+// A selkieVariant is a build of selkie.
 type selkieVariant struct {
 	name   string
 	binary string
-	env    []string
 }
 
-// selkieVariants returns the working tree, or SELKIE_BINARY in its place, with and without GOGC=30.
-// It adds the build that SELKIE_BASELINE names.
+// selkieVariants returns the working tree, or SELKIE_BINARY in its place. It adds the build that
+// SELKIE_BASELINE names.
 func selkieVariants(b *testing.B) []selkieVariant {
 	skipUnlessReal(b)
 	binary := cmp.Or(os.Getenv("SELKIE_BINARY"), builtCommand(b))
-	variants := []selkieVariant{
-		{name: "selkie", binary: binary},
-		{name: "gogc30", binary: binary, env: []string{"GOGC=30"}},
-	}
+	variants := []selkieVariant{{name: "selkie", binary: binary}}
 	if baseline := os.Getenv("SELKIE_BASELINE"); baseline != "" {
 		variants = append(variants, selkieVariant{name: "baseline", binary: baseline})
 	}
@@ -48,45 +43,75 @@ type selkieStore struct {
 	variant selkieVariant
 	machine *machine
 	dir     string
+	flags   []string // Each agent gets these further flags.
 	client  *http.Client
 	servers []*daemon
 }
 
-const storeMapURL = "http://localhost/api/v1/maps/m"
+const storeToken = "the-admin-token-of-the-benchmark"
 
-func startSelkieStore(b *testing.B, variant selkieVariant, agents int) *selkieStore {
-	s := &selkieStore{b: b, variant: variant, machine: newMachines(b, "host 10.0.0.5")[0], dir: socketDir(b)}
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", s.socket(1))
-	}
-	s.client = &http.Client{Transport: &http.Transport{DialContext: dial}}
-	b.Cleanup(s.client.CloseIdleConnections)
-	for i := 1; i <= agents; i++ {
-		s.servers = append(s.servers, s.startAgent(i))
-	}
-	s.run("", "wait", "--members", fmt.Sprint(agents))
+func storeEndpoint(agent int) string { return fmt.Sprintf("http://127.0.0.%d:7947", agent) }
+
+// newSelkieStore returns a store whose agents have not been started.
+func newSelkieStore(b *testing.B, variant selkieVariant, flags ...string) *selkieStore {
+	m := newMachines(b, "host 10.0.0.5")[0]
+	s := &selkieStore{b: b, variant: variant, machine: m, dir: socketDir(b), flags: flags}
+	s.client = s.newClient()
 	return s
 }
 
-func (s *selkieStore) socket(agent int) string {
-	return filepath.Join(s.dir, fmt.Sprint(agent, ".sock"))
+func startSelkieStore(b *testing.B, variant selkieVariant, agents int) *selkieStore {
+	s := newSelkieStore(b, variant)
+	s.startAgents(agents)
+	return s
+}
+
+// newClient returns a client with connections of its own.
+func (s *selkieStore) newClient() *http.Client {
+	transport := &http.Transport{DialContext: s.machine.dial}
+	s.b.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport}
+}
+
+// copyData gives the store the data directories of another, whose agents have ended.
+func (s *selkieStore) copyData(from *selkieStore, agents int) {
+	for i := 1; i <= agents; i++ {
+		s.machine.network.Run(s.b, "", "cp", "-a", filepath.Join(from.dir, fmt.Sprint("n", i)), s.dir)
+	}
+}
+
+// runtimeDir returns an agent's XDG_RUNTIME_DIR, which keeps its socket apart from all others.
+func (s *selkieStore) runtimeDir(agent int) string {
+	return filepath.Join(s.dir, fmt.Sprint("run", agent))
 }
 
 func (s *selkieStore) command(agent int, args ...string) *exec.Cmd {
 	c := exec.Command(s.variant.binary, args...)
 	c.Dir = s.dir
-	c.Env = []string{"SELKIE_ADMIN=unix://" + s.socket(agent)}
+	c.Env = []string{
+		"SELKIE_ADMIN=" + storeEndpoint(agent),
+		"SELKIE_ADMIN_TOKEN=" + storeToken,
+		"XDG_RUNTIME_DIR=" + s.runtimeDir(agent),
+	}
 	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return c
 }
 
+func (s *selkieStore) startAgents(count int) {
+	for i := 1; i <= count; i++ {
+		s.servers = append(s.servers, s.startAgent(i))
+	}
+	s.run("", "wait", "--members", fmt.Sprint(count))
+}
+
 func (s *selkieStore) startAgent(i int) *daemon {
+	assert.Must(s.b, os.MkdirAll(s.runtimeDir(i), 0o700))
 	name := fmt.Sprint("n", i)
 	c := s.command(i, "agent", "--name", name, "--data-dir", name, "--bind", fmt.Sprint("127.0.0.", i), "--insecure")
+	c.Args = append(c.Args, s.flags...)
 	if i > 1 {
 		c.Args = append(c.Args, "--join", "127.0.0.1")
 	}
-	c.Env = append(c.Env, s.variant.env...)
 	agent := s.machine.start(c)
 	agent.serves()
 	return agent
@@ -94,35 +119,60 @@ func (s *selkieStore) startAgent(i int) *daemon {
 
 // run runs a command against the first agent, and returns the command's CPU time.
 func (s *selkieStore) run(input string, args ...string) time.Duration {
-	var stderr strings.Builder
-	c := s.command(1, args...)
-	c.Stdin = strings.NewReader(input)
-	c.Stderr = &stderr
-	if err := c.Run(); err != nil {
-		s.b.Fatalf("%v: %v: %s", c, err, &stderr)
-	}
-	return c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+	cpu, err := s.try(1, input, args...)
+	assert.Must(s.b, err)
+	return cpu
 }
 
-// open sends a request about the map to the first agent. Any goroutine may call it.
-func (s *selkieStore) open(method, query, body string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(s.b.Context(), method, storeMapURL+query, strings.NewReader(body))
+// try runs a command against an agent, and returns the command's CPU time. Any goroutine may call
+// it.
+func (s *selkieStore) try(agent int, input string, args ...string) (time.Duration, error) {
+	var stderr strings.Builder
+	c := s.command(agent, args...)
+	c.Stdin = strings.NewReader(input)
+	c.Stderr = &stderr
+	var err error
+	s.machine.network.Do(func() { err = c.Start() })
+	if err != nil {
+		return 0, err
+	}
+	if err := c.Wait(); err != nil {
+		return 0, fmt.Errorf("%v: %w: %s", c, err, &stderr)
+	}
+	return c.ProcessState.UserTime() + c.ProcessState.SystemTime(), nil
+}
+
+// send sends a request, and returns the body of a successful answer. Any goroutine may call it.
+func (s *selkieStore) send(c *http.Client, method, url, body string) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(s.b.Context(), method, url, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	return s.client.Do(request)
+	request.Header.Set("Authorization", "Bearer "+storeToken)
+	response, err := c.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		reason, _ := io.ReadAll(response.Body)
+		return nil, fmt.Errorf("%s %s: %s: %s", method, url, response.Status, reason)
+	}
+	return response.Body, nil
+}
+
+// open sends a request about the map to the first agent. Any goroutine may call it.
+func (s *selkieStore) open(method, query, body string) (io.ReadCloser, error) {
+	return s.send(s.client, method, storeEndpoint(1)+"/api/v1/maps/m"+query, body)
 }
 
 // call returns the size of the answer.
 func (s *selkieStore) call(method, query, body string) int64 {
-	response, err := s.open(method, query, body)
+	answer, err := s.open(method, query, body)
 	assert.Must(s.b, err)
-	defer response.Body.Close()
-	size, err := io.Copy(io.Discard, response.Body)
+	defer answer.Close()
+	size, err := io.Copy(io.Discard, answer)
 	assert.Must(s.b, err)
-	if response.StatusCode != http.StatusOK {
-		s.b.Fatalf("%s %s: %s", method, response.Request.URL, response.Status)
-	}
 	return size
 }
 
@@ -139,16 +189,53 @@ func (s *selkieStore) read(key string) int64 { return s.call(http.MethodGet, "?k
 func (s *selkieStore) list() int64 { return s.call(http.MethodGet, "", "") }
 
 func (s *selkieStore) importKeys(keys []string, value string) time.Duration {
+	return s.run(exportOf(keys, value), "map", "import", "m")
+}
+
+// exportOf returns the input of "selkie map import".
+func exportOf(keys []string, value string) string {
 	var export strings.Builder
 	for _, key := range keys {
 		fmt.Fprintf(&export, "{\"key\":%q,\"value_text\":%q}\n", key, value)
 	}
-	return s.run(export.String(), "map", "import", "m")
+	return export.String()
 }
 
-func (s *selkieStore) watch(key string) bool {
-	response, err := s.open(http.MethodGet, "?watch=true&key="+key, "")
+func (s *selkieStore) watch() io.ReadCloser { return s.stream("?watch=batches") }
+
+// stream opens a stream of the map, which lasts until it is closed or the benchmark ends.
+func (s *selkieStore) stream(query string) io.ReadCloser {
+	stream, err := s.open(http.MethodGet, query, "")
 	assert.Must(s.b, err)
-	s.b.Cleanup(func() { response.Body.Close() })
-	return isStreaming(response)
+	s.b.Cleanup(func() { stream.Close() })
+	return stream
+}
+
+// requestLease acquires or renews a lease, and returns its token. Any goroutine may call it.
+func (s *selkieStore) requestLease(c *http.Client, server, id int, ttl time.Duration) (uint64, error) {
+	url := fmt.Sprint(storeEndpoint(server), "/api/v1/leases/job-", id)
+	claim := fmt.Sprintf(`{"holder":"worker-%d","secret":"secret-%[1]d","ttl_seconds":%v}`, id, ttl.Seconds())
+	answer, err := s.send(c, http.MethodPost, url, claim)
+	if err != nil {
+		return 0, err
+	}
+	defer answer.Close()
+	var granted struct{ Token uint64 }
+	err = json.NewDecoder(answer).Decode(&granted)
+	return granted.Token, err
+}
+
+// acquire renews the lease as the manual says: after an eighth of its validity, which is a tenth of
+// the TTL.
+func (s *selkieStore) acquire(server, id int, ttl time.Duration) heldLease {
+	c := s.newClient()
+	granted, err := s.requestLease(c, server, id, ttl)
+	assert.Must(s.b, err)
+	return heldLease{interval: ttl / 10, renew: func() error {
+		renewed, err := s.requestLease(c, server, id, ttl)
+		if err == nil && renewed != granted {
+			return fmt.Errorf("lease %d has expired", id)
+		}
+		return err
+	}}
 }
