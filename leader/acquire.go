@@ -129,12 +129,12 @@ func (g *Group) Release(ctx context.Context, name, holder string) error {
 		return err
 	case a.Holder.Token != 0:
 		err := g.client.evict(ctx, a.Holder)
-		if errors.Is(err, ErrUnavailable) && ctx.Err() != nil && isSameTerm(g.roster.View().Leader, a.leader) {
+		if errors.Is(err, ErrUnavailable) && ctx.Err() != nil && isSameTerm(g.roster.View().Leader, *a.leader) {
 			return nil // The leader that has begun the eviction goes on with it.
 		}
 		return err
 	case a.leader.Tag.Level < wire.LevelEviction && !isOurs && wire.WithoutSecret(holder) == holder:
-		return g.checkReleased(ctx, r, a.leader)
+		return g.checkReleased(ctx, r, *a.leader)
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func (c *client) acquire(ctx context.Context, r wire.Request, refused func(answe
 		refusal = err
 		outdated = time.Now().Add(refusalLifetime)
 		refused(a)
-		c.awaitNotice(ctx, free, a.leader)
+		c.awaitNotice(ctx, free, *a.leader)
 	}
 }
 

@@ -102,7 +102,9 @@ func (c *client) sendChanges(leader roster.Peer, requests []wire.Request) ([]wir
 // sent.
 type answer struct {
 	wire.Reply
-	leader roster.Peer
+	// leader points into a view, which never changes. With a copy here, each request that waits for
+	// a renewal would need a stack of twice the size.
+	leader *roster.Peer
 	sent   instant
 }
 
@@ -153,7 +155,7 @@ func (c *client) askThrough(ctx context.Context, b *batcher, r wire.Request, u u
 // attempt asks the leader of a view. It gives up as soon as there is a new leader.
 func (c *client) attempt(ctx context.Context, view *roster.View, b *batcher, r wire.Request, u urgency) (a answer, err error) {
 	r.Group = view.Group
-	a = answer{leader: view.Leader, sent: c.machine.instant()}
+	a = answer{leader: &view.Leader, sent: c.machine.instant()}
 	if b == nil {
 		a.Reply, err = c.sendAlone(ctx, view.Leader, r, c.timing.requestTimeout())
 		return a, err

@@ -76,7 +76,7 @@ func (c *client) evict(ctx context.Context, holder wire.Holder) error {
 		if err != nil || a.Holder.Token == 0 {
 			return err
 		}
-		c.awaitNotice(ctx, free, a.leader)
+		c.awaitNotice(ctx, free, *a.leader)
 	}
 }
 

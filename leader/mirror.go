@@ -46,8 +46,8 @@ func (m *mirror) nextInvalidation() <-chan struct{} {
 func (m *mirror) load(a answer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if a.Status.Index > m.index || !m.follows(a.leader) {
-		m.leader = a.leader
+	if a.Status.Index > m.index || !m.follows(*a.leader) {
+		m.leader = *a.leader
 		m.index = a.Status.Index
 		m.holders = holdersOf(a.Status)
 	}

@@ -100,6 +100,8 @@ func measureLeases(b *testing.B, s leaseStore, ttl time.Duration) {
 	b.ReportMetric(cpu.Seconds()/window.Seconds(), "cores")
 	b.ReportMetric(float64(count)/window.Seconds(), "renewals/s")
 	reportEach(b, cpu, count, "µs/renewal")
+	_, rss := usageOf(b, s.processes()[0])
+	b.ReportMetric(rss, "resident-MB")
 }
 
 // hold renews the lease until ctx ends, at whole intervals after a time in the past.
