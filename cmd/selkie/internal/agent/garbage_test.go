@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+func TestHeapGrowsByEightMiBOrByItsShare(t *testing.T) {
+	for _, c := range []struct{ liveMiB, least, want uint64 }{
+		{0, usualGrowth, 100},
+		{2, usualGrowth, 100},
+		{8, usualGrowth, 100},
+		{32, usualGrowth, 25},
+		{80, usualGrowth, 10},
+		{1000, usualGrowth, 10},
+		{10, loadingGrowth, 80},
+		{1000, loadingGrowth, 50},
+	} {
+		assert.Equal(t, fmt.Sprintf("the percentage for %+v", c), growthPercent(c.liveMiB<<20, c.least), c.want)
+	}
+}
+
+func TestPaceLeavesTheCollectorAloneIfGOGCIsSet(t *testing.T) {
+	const chosen = 77
+	t.Setenv("GOGC", fmt.Sprint(chosen))
+	before := debug.SetGCPercent(chosen)
+	pace := paceCollector()
+	defer pace.stop()
+	pace.noteLoaded()
+	runtime.GC()
+	assert.Equal(t, "the percentage", debug.SetGCPercent(before), chosen)
+}
