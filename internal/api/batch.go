@@ -39,10 +39,11 @@ func storeEntries(field string, list json.RawMessage, entries *[]WriteRequest) e
 	if list[0] != '[' {
 		return fmt.Errorf("%s must be a list of objects, not %s", field, shown(list))
 	}
-	if countElements(list) > MaxBatchEntries {
+	count := countElements(list)
+	if count > MaxBatchEntries {
 		return fmt.Errorf("%s has more than %d elements", field, MaxBatchEntries)
 	}
-	*entries = []WriteRequest{}
+	*entries = make([]WriteRequest, 0, count)
 	var entry WriteRequest
 	f := fieldsOf(&entry)
 	for object := range elements(list) {
