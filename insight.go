@@ -22,7 +22,7 @@ func init() {
 	insight.Of = func(node any) insight.Node { return nodeInsight{node.(*Node)} }
 	insight.FactsOf = func(member any) catalog.Member { return member.(Member).facts() }
 	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
-	insight.KeyOf = func(m any, key string) any { return mapKey{m.(*Map), key} }
+	insight.WatchesOf = func(m any, only *string) any { return mapWatches{m.(*Map), only} }
 	insight.EntriesOf = func(m any) any { return sortedByKey(m.(*Map).list()) }
 	insight.InspectMaps = storage.InspectMaps
 }

@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"fmt"
+	"iter"
 	"net/netip"
 	"runtime"
 	"strconv"
@@ -40,8 +41,9 @@ func TestMapMayChangeWhileItIsRead(t *testing.T) {
 	w := newMapWatcher(nil)
 	m.subscribeWithKeys(w)
 	for _, key := range []string{"a", "b"} {
-		e, _ := m.take(w)
-		assert.Equal(t, "first keys of a watcher", e.Key, key)
+		run, hasMore := m.take(w, make([]Entry, 0, 1))
+		assert.Equal(t, "first keys of a watcher", run[0].Key, key)
+		assert.Equal(t, "more keys follow "+key, hasMore, key == "a")
 	}
 	m.unsubscribe(w)
 	for key := range m.All() {
@@ -49,6 +51,22 @@ func TestMapMayChangeWhileItIsRead(t *testing.T) {
 		m.change(&replica.Entry{Key: "b"})
 	}
 	assert.Equal(t, "keys after the end of a watcher", w.pending.Len(), 0)
+}
+
+func TestWatchSaysWhenTheRestOfItsEntriesHasVanished(t *testing.T) {
+	n, _ := idleNode(t, Config{})
+	m := n.Map("m")
+	for _, key := range []string{"a", "b"} {
+		m.change(&replica.Entry{Key: key, Value: []byte{}})
+	}
+	next, stop := iter.Pull2(m.watch(t.Context(), nil, 1))
+	defer stop()
+	run, hasMore, _ := next()
+	assert.Equal(t, "the first run has one entry, and announces more", len(run) == 1 && hasMore, true)
+
+	m.change(&replica.Entry{Key: "b"})
+	run, hasMore, _ = next()
+	assert.Equal(t, "the second run is empty, and the last", len(run) == 0 && !hasMore, true)
 }
 
 func TestWriterIsTheSameAfterARestart(t *testing.T) {
@@ -171,7 +189,12 @@ func TestChangesDuringASnapshotComeOnceAndInOrder(t *testing.T) {
 	w := newMapWatcher(nil)
 	m.subscribeWithKeys(w)
 	var got []string
-	for e, ok := m.take(w); ok; e, ok = m.take(w) {
+	for {
+		run, _ := m.take(w, make([]Entry, 0, 1))
+		if len(run) == 0 {
+			break
+		}
+		e := run[0]
 		got = append(got, e.Key+string(e.Value))
 		if len(got) == 1 {
 			m.change(&replica.Entry{Key: "a", Value: []byte("2")})

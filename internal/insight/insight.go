@@ -75,9 +75,9 @@ var (
 	// TroubleOf says why a selkie.EndpointSet avoids the usable offers of the member at an address,
 	// or keeps them although the member is silent. It is empty otherwise.
 	TroubleOf func(set any, member netip.AddrPort) string
-	// KeyOf returns a value with the methods Watch and WatchBatches of a *selkie.Map, which report
-	// only one key.
-	KeyOf func(m any, key string) any
+	// WatchesOf returns a value with the methods WatchRuns and WatchBatches for a *selkie.Map. They
+	// report only one key, or all if only is nil.
+	WatchesOf func(m any, only *string) any
 	// EntriesOf returns the entries of a *selkie.Map as a []selkie.Entry, sorted by key.
 	EntriesOf func(m any) any
 	// InspectMaps returns why a node of a cluster would set the maps in a data directory aside, or

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"io"
+	"net/http/httptest"
 	"runtime"
 	"strconv"
 	"strings"
@@ -17,12 +18,17 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/insight"
 )
 
 func FuzzEntriesHaveTheBytesOfTheClientsType(f *testing.F) {
 	f.Add("", []byte{})
 	f.Add("\xff<", []byte("\xfe"))
 	f.Add("\u200b", []byte("é\x7f\n\u2028\u202e&\"\U000e0001"))
+	for c := range 128 {
+		f.Add("key", []byte{byte(c)})
+		f.Add(string(rune(c)), []byte("value"))
+	}
 	f.Add("large", bytes.Repeat([]byte("x"), entryChunk))
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
 		entries := []selkie.Entry{{Key: key, Value: value}, {Key: "deleted"}, {Key: key, Value: value}}
@@ -35,6 +41,44 @@ func FuzzEntriesHaveTheBytesOfTheClientsType(f *testing.F) {
 		var got strings.Builder
 		assert.Must(t, writeEntries(&got, "[", entries, "]"))
 		assert.Equal(t, "the listing", got.String(), string(want))
+
+		var gotLines, wantLines strings.Builder
+		assert.Must(t, writeEntryLines(&gotLines, entries))
+		for _, e := range described {
+			assert.Must(t, writeLine(&wantLines, e))
+		}
+		assert.Equal(t, "the lines", gotLines.String(), wantLines.String())
+	})
+}
+
+// A flushCounter is a client that counts how often a stream is flushed.
+type flushCounter struct {
+	*httptest.ResponseRecorder
+	flushes, flushedLines int
+}
+
+// Flush implements [http.Flusher].
+func (c *flushCounter) Flush() {
+	c.flushes++
+	c.flushedLines = bytes.Count(c.Body.Bytes(), []byte("\n"))
+}
+
+func TestWatchFlushesOnceForAllPendingEntries(t *testing.T) {
+	const keys = 500
+	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+		m := n.Map("m")
+		for i := range keys {
+			assert.Must(t, m.Set(strconv.Itoa(i), []byte("old")))
+		}
+		w := &flushCounter{ResponseRecorder: httptest.NewRecorder()}
+		go watchMap(t.Context(), newStream(w, "application/jsonl"), insight.WatchesOf(m, nil).(watchable))
+		synctest.Wait()
+		assert.Equal(t, "flushes for the snapshot", w.flushes, 1)
+		assert.Equal(t, "lines of the snapshot", w.flushedLines, keys)
+
+		assert.Must(t, m.Set("0", []byte("new")))
+		synctest.Wait()
+		assert.Equal(t, "lines right after a single change", w.flushedLines, keys+1)
 	})
 }
 
