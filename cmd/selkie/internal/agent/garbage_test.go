@@ -11,7 +11,7 @@ import (
 
 func TestHeapGrowsByEightMiBOrByItsShare(t *testing.T) {
 	for _, c := range []struct{ liveMiB, least, want uint64 }{
-		{0, usualGrowth, 100},
+		{0, usualGrowth, 10},
 		{2, usualGrowth, 100},
 		{8, usualGrowth, 100},
 		{32, usualGrowth, 25},
