@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
@@ -20,8 +21,9 @@ func TestHeapGrowsByEightMiBOrByItsShare(t *testing.T) {
 		{10, loadingGrowth, 80},
 		{1000, loadingGrowth, 50},
 	} {
-		assert.Equal(t, fmt.Sprintf("the percentage for %+v", c), growthPercent(c.liveMiB<<20, c.least), c.want)
+		assert.Equal(t, fmt.Sprintf("the percentage for %+v", c), growthPercent(c.liveMiB<<20, c.least, time.Second), c.want)
 	}
+	assert.Equal(t, "the percentage of an idle agent", growthPercent(1<<20, usualGrowth, time.Minute), 10)
 }
 
 func TestPaceLeavesTheCollectorAloneIfGOGCIsSet(t *testing.T) {
