@@ -71,7 +71,7 @@ func Draw(seed uint64, m Mix) Plan {
 		p.Faults = append(p.Faults, Fault{Name: "away", Kind: FaultRestartKnown, For: p.For / 2, Nodes: Nodes(1)},
 			Fault{Name: "dies", Kind: FaultCrash, At: period, For: p.For - period, Nodes: Nodes(2)})
 	}
-	if seed%16 == 10 && nodes > 3 {
+	if seed%16 == 10 && nodes > 3 && len(p.Faults) < maxFaults {
 		s.rng = newRNG(seed, "fixed identity")
 		s.cutOffFixedIdentity()
 	}
