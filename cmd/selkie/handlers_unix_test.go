@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
@@ -38,6 +39,11 @@ func startHandlerDemo(t *testing.T, flags ...string) *handlerDemo {
 	flags = append(flags, "--admin", d.admin, "--longest-pause=1m")
 	d.process = spawn(t, "web-1", &exec.Cmd{Dir: d.dir}, append(strings.Fields(d.find(`selkie agent (--name web-1 .*)`)), flags...)...)
 	d.addr = d.AwaitAddr()
+	t.Cleanup(func() {
+		// A killed agent would leave its handler writing into the directory. It may have ended already.
+		_ = d.Cmd.Process.Signal(syscall.SIGTERM)
+		d.Wait()
+	})
 	return d
 }
 
