@@ -13,6 +13,9 @@ import (
 )
 
 // With -v this prints the times.
+//
+// TODO: Behind the queue of 2 s, about one run in 30 misses the limit, also with release 0.9. The
+// median is 9 s. Find out what delays the diagnosis in those runs.
 func TestFirewallRaisedOnAFullLinkIsNamedInTime(t *testing.T) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		t.Skip("a busy machine can fail it: run make real")

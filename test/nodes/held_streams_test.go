@@ -56,6 +56,9 @@ func TestQuickRestartIsNoDeath(t *testing.T) {
 }
 
 // Rule 11.8.
+//
+// TODO: In one run of about 240, a member missed the restart of the last round, and reported down
+// and up instead. Find a schedule that shows this with internal/tools/repeat.
 func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
