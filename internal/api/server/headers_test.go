@@ -62,3 +62,16 @@ func TestChallengeHasARealm(t *testing.T) {
 		assert.Equal(t, "the challenge", header.Get("WWW-Authenticate"), `Bearer realm="selkie"`)
 	}
 }
+
+func TestHealthProbesForbidCaching(t *testing.T) {
+	h, s := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", Config{Token: "secret"})
+	check := func(status int) {
+		for _, route := range []string{"GET /livez", "GET /readyz", "HEAD /readyz"} {
+			header := headersOf(t, h, route, "", "", status)
+			assert.Equal(t, "Cache-Control of "+route, header.Get("Cache-Control"), "no-store")
+		}
+	}
+	check(http.StatusOK)
+	assert.Must(t, s.node.Close())
+	check(http.StatusServiceUnavailable)
+}

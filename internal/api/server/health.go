@@ -40,6 +40,7 @@ const liveTime = 2 * time.Second
 
 // getLive reports whether the loop of the node answers.
 func (s *Server) getLive(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
 	if s.refuseIfClosed(w) {
 		return
 	}
@@ -55,6 +56,7 @@ func (s *Server) getLive(w http.ResponseWriter, r *http.Request) {
 // getReady reports whether the node is ready, and the kinds of its problems. The reasons contain seeds
 // and commands, so they need the token.
 func (s *Server) getReady(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
 	text, status := "ready\n", http.StatusOK
 	if err := s.node.Ready(); err != nil {
 		text, status = "not ready\n", http.StatusServiceUnavailable
