@@ -34,8 +34,9 @@ type Options struct {
 	// Token is sent as a bearer token with every request, unless it is empty.
 	Token string
 	// HTTPClient sends the requests. For a unix socket its transport has to dial that socket. The
-	// default uses no proxy, and has no timeout: the context of each call limits it. For an
-	// HTTPS endpoint with a private CA, set RootCAs in the TLSClientConfig of its transport.
+	// default uses no proxy, and gives up opening a TCP connection after 15 seconds. Apart from
+	// that, only its context limits a call. For an HTTPS endpoint with a private CA, set RootCAs in
+	// the TLSClientConfig of the transport.
 	HTTPClient *http.Client
 }
 
@@ -59,7 +60,13 @@ const maxAnswer = 512 << 20
 // "http://127.0.0.1:7947" or "https://shop.example.com/selkie". It does not connect yet.
 func New(endpoint string, opts Options) (*Client, error) {
 	c := &Client{token: opts.Token, http: opts.HTTPClient, maxAnswer: maxAnswer}
-	transport := &http.Transport{DisableCompression: true, IdleConnTimeout: time.Minute}
+	dialer := &net.Dialer{Timeout: api.DialTime}
+	transport := &http.Transport{
+		DialContext:        dialer.DialContext,
+		ForceAttemptHTTP2:  true, // A custom dialer would otherwise disable HTTP/2.
+		DisableCompression: true,
+		IdleConnTimeout:    time.Minute,
+	}
 	if c.http == nil {
 		c.http = &http.Client{Transport: transport}
 	}

@@ -101,6 +101,10 @@ type Written struct {
 // It outlasts the ten seconds for which a first member waits for a call.
 const KnowTime = 12 * time.Second
 
+// DialTime is how long a client tries to open a TCP connection. Without a limit, the kernel waits
+// up to a minute before it repeats its packet, and the client notices late that an agent is back.
+const DialTime = 15 * time.Second
+
 // SyncTime is how long a write waits for the disk and another member by default.
 const SyncTime = 10 * time.Second
 

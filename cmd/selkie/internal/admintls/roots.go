@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/pemfile"
 )
 
@@ -17,8 +18,8 @@ const (
 	// rereadTime is how long a new connection waits for the file of the CAs. The renewal of a lease
 	// must not depend on the disk.
 	rereadTime = 200 * time.Millisecond
-	// dialTime ends a handshake for which no request waits any more.
-	dialTime = time.Minute
+	// handshakeTime ends a handshake for which no request waits any more.
+	handshakeTime = time.Minute
 )
 
 // Roots are the CAs in a file. Any goroutine may use them.
@@ -78,6 +79,21 @@ func (r *Roots) reread() {
 // Dial opens a TLS connection that trusts only the CAs which the file has now, or had last.
 func (r *Roots) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	r.reread()
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: &tls.Config{RootCAs: r.lastGood.Load()}}
-	return dialer.DialContext(ctx, network, addr)
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	dialer := net.Dialer{Timeout: api.DialTime}
+	plain, err := dialer.DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	defer cancel()
+	conn := tls.Client(plain, &tls.Config{ServerName: host, RootCAs: r.lastGood.Load()})
+	if err := conn.HandshakeContext(ctx); err != nil {
+		plain.Close()
+		return nil, err
+	}
+	return conn, nil
 }
