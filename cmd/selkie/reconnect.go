@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
+	"io"
 	"iter"
 	"maps"
 	"net/http"
@@ -36,35 +38,63 @@ func follow[T any](ctx context.Context, a *app, open func(*remote) iter.Seq2[T, 
 		case from.tokenFile != nil:
 			reopen := func() iter.Seq2[T, error] { return open(from) }
 			stream = acrossTokens(ctx, from.tokenFile, reopen, func() {
-				a.say("selkie: the token has changed; connecting again")
+				a.say(newTokenNotice)
 				interrupted()
 			})
 		}
-		var failure error
-		var said string
+		report := interruptionReport{app: a, agent: from}
 		for value, err := range stream {
-			if failure != nil && said != failure.Error() { // The stream goes on, so that failure was not the final one.
-				said = failure.Error()
-				a.say("selkie: %s; trying again", said)
-			}
-			failure = from.explain(ctx, err)
+			report.observe(ctx, err)
 			if err != nil {
 				interrupted()
 				continue
-			}
-			if said != "" {
-				a.say("connected to the agent at %v", from.name)
-				said = ""
 			}
 			wantsMore := yield(value, nil)
 			if !wantsMore {
 				return
 			}
 		}
-		if failure == nil || ctx.Err() != nil {
-			failure = from.gone(ctx)
-		}
-		yield(none, failure)
+		yield(none, from.explainEnd(ctx, report.failure))
+	}
+}
+
+const newTokenNotice = "selkie: the token has changed; connecting again"
+
+// An interruptionReport tells the user why a stream was interrupted, and when it is back. It
+// reports a failure only after the next attempt, which shows whether the token was the cause.
+type interruptionReport struct {
+	app   *app
+	agent *remote
+
+	failure error  // This is the latest result of the stream.
+	token   string // The command had this token of its file at the time of the failure.
+	said    string // This notice was printed last. It is empty while the stream works.
+}
+
+// observe takes the next result of the stream, which is nil for a value.
+func (r *interruptionReport) observe(ctx context.Context, err error) {
+	wasCutOff := errors.Is(r.failure, io.ErrUnexpectedEOF)
+	token := r.agent.tokenOfFile()
+	switch {
+	case r.failure == nil:
+	case wasCutOff && r.agent.refusesToken(err): // This refusal ends the stream and explains why.
+	case wasCutOff && token != r.token:
+		r.sayOnce(newTokenNotice)
+	default:
+		r.sayOnce(fmt.Sprintf("selkie: %v; trying again", r.agent.explain(ctx, r.failure)))
+	}
+	r.failure = err
+	r.token = token
+	if err == nil && r.said != "" {
+		r.app.say("connected to the agent at %v", r.agent.name)
+		r.said = ""
+	}
+}
+
+func (r *interruptionReport) sayOnce(notice string) {
+	if notice != r.said {
+		r.app.say("%s", notice)
+		r.said = notice
 	}
 }
 

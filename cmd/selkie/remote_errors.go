@@ -43,6 +43,18 @@ func (r *remote) explain(ctx context.Context, err error) error {
 	return fmt.Errorf("the agent at %v sent an %s", r.name, strings.TrimPrefix(err.Error(), "client: "))
 }
 
+// explainEnd returns the error for people at the end of a stream, whose last error may be nil.
+func (r *remote) explainEnd(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return r.explain(ctx, err)
+	}
+	isRevoked := r.hasRevokedToken(ctx)
+	if isRevoked {
+		return exit.Errorf(exit.Unreachable, "the agent at %v no longer accepts the token: put the new one into %s, or into the file of --admin-token-file", r.name, socket.TokenVariable)
+	}
+	return r.gone(ctx)
+}
+
 // gone returns the error for an answer that has ended too early.
 func (r *remote) gone(ctx context.Context) error {
 	switch gaveUp := context.Cause(ctx); {

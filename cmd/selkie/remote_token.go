@@ -7,6 +7,7 @@ import (
 	"iter"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
@@ -48,6 +49,34 @@ func (f *tokenFile) replace(failed string) bool {
 	defer f.mu.Unlock()
 	f.token = token.Value
 	return true
+}
+
+// tokenOfFile returns the token in use, or nothing if it cannot change.
+func (r *remote) tokenOfFile() string {
+	if r.tokenFile == nil {
+		return ""
+	}
+	return r.tokenFile.current()
+}
+
+// refusesToken reports whether an error is the agent's refusal of a token that the command sent.
+func (r *remote) refusesToken(err error) bool {
+	return r.hasToken && statusOfRefusal(err) == http.StatusUnauthorized
+}
+
+// revocationCheckTime is short, because the check delays the exit if the agent's machine is silent.
+const revocationCheckTime = time.Second
+
+// hasRevokedToken asks the agent whether it refuses the token. A stream does not show that, because
+// it breaks off in the same way when the agent crashes.
+func (r *remote) hasRevokedToken(ctx context.Context) bool {
+	if !r.hasToken {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, revocationCheckTime)
+	defer cancel()
+	_, err := r.Self(ctx)
+	return r.refusesToken(err)
 }
 
 type repeatableKey struct{}

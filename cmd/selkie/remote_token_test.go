@@ -224,3 +224,30 @@ func TestWaitOutlivesAChangeOfItsToken(t *testing.T) {
 	g := newTokenAgent(t, revokingAfter(membersLine(1), "second", "second"), answering(membersLine(2)))
 	assert.Must(t, g.app.wait(t.Context(), &waiter{members: 2, timeout: time.Minute}))
 }
+
+const watchGreeting = "watching from 10.0.0.1:1: 0 alive, 0 suspect, 0 down, 0 left\n"
+
+func TestReconnectingWatchDoesNotTakeANewTokenForALostAgent(t *testing.T) {
+	snapshot := eventLine("snapshot", "start", true)
+	g := newTokenAgent(t, revokingAfter(snapshot, "second", "second"), answering(snapshot))
+	assert.Must(t, g.app.watch(t.Context(), false, true, 1))
+	assert.Equal(t, "the messages", g.said.String(), watchGreeting+
+		"selkie: the token has changed; connecting again\n"+
+		"connected to the agent at "+g.app.admin+"\n")
+}
+
+func TestReconnectingWatchKeepsItsTokenUntilTheAgentRefusesIt(t *testing.T) {
+	snapshot := eventLine("snapshot", "start", true)
+	g := newTokenAgent(t, revokingAfter(snapshot, "first", "second"), answering(snapshot))
+	assert.Must(t, g.app.watch(t.Context(), false, true, 1))
+	assert.Equal(t, "reports of a lost agent", strings.Count(g.said.String(), "is gone"), 1)
+	g.wantRequests("first", "first")
+}
+
+func TestWatchDoesNotTakeARevokedTokenForALostAgent(t *testing.T) {
+	for reconnects, want := range map[bool]string{false: "no longer accepts the token", true: "the token is wrong"} {
+		g := newTokenAgent(t, revokingAfter(eventLine("snapshot", "start", true), "second", "first"))
+		clitest.WantError(t, "the end", g.app.watch(t.Context(), false, reconnects, 0), want)
+		assert.Equal(t, "the messages", g.said.String(), watchGreeting)
+	}
+}
