@@ -185,6 +185,8 @@ type observation struct {
 	// missing is the longest total time for which one of them lacked an endpoint of a healthy
 	// member.
 	missing time.Duration
+	// omissions counts how often any of them began to lack an endpoint of a healthy member.
+	omissions int
 	// busiest is the most packets that the members sent in one second, and packets is their number
 	// in all.
 	busiest, packets int
@@ -214,6 +216,7 @@ func (s *site) observe(d time.Duration, callers, failed []int) (o observation) {
 		o.listed = max(o.listed, r.listed)
 		o.meanListed += r.meanListed / time.Duration(len(callers))
 		o.missing = max(o.missing, r.missing)
+		o.omissions += r.omissions
 	}
 	return o
 }
@@ -237,7 +240,11 @@ func (s *site) follow(ctx context.Context, caller int, failed []int) (o observat
 		account()
 		healthy := slices.DeleteFunc(set.All(), func(e selkie.Endpoint) bool { return slices.Contains(failed, indexOf(e.Addr)) })
 		failedEndpoints = set.Len() - len(healthy)
+		wasComplete := !lacksHealthy
 		lacksHealthy = len(healthy) < s.size-s.callers-len(failed)
+		if wasComplete && lacksHealthy {
+			o.omissions++
+		}
 	}
 	account()
 	return o
