@@ -111,6 +111,9 @@ func (c *Client) Call(ctx context.Context, method, path string, body, result any
 		return err
 	}
 	defer answer.Close()
+	if read, ok := result.(api.BodyReader); ok {
+		return read(answer)
+	}
 	text, err := io.ReadAll(io.LimitReader(answer, int64(c.maxAnswer)+1))
 	switch {
 	case err != nil:

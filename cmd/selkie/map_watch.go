@@ -8,14 +8,11 @@ import (
 	"github.com/selkie-go/selkie/client"
 )
 
-// maxSnapshotBytes is the size of an agent's maps up to which a watch begins with batches. Their
-// snapshot is one line, and reading it takes about eight times the size of the map in memory.
-const maxSnapshotBytes = 4 << 20
-
 const missedDeletionsWarning = "the agent gives no snapshot of the map, so a key that was deleted just now may go unreported"
 
-// watchMap prints the entries of a map, and then each change. After a change of the token, it asks
-// for batches, whose snapshot shows what it has missed.
+// watchMap prints the entries of a map, and then each change. Over TCP it asks for batches, because
+// their stream is never silent for so long that a proxy closes it, and because its snapshot shows
+// what was missed during a change of the token.
 func (a *app) watchMap(ctx context.Context, name string) error {
 	agent, err := a.dial()
 	if err != nil {
@@ -26,18 +23,18 @@ func (a *app) watchMap(ctx context.Context, name string) error {
 		a.warn(incompleteWarning)
 	}
 	// An agent that is still looking for its cluster lets a request for batches wait.
-	beginsWithBatches := !isIncomplete && a.prefersBatches(ctx, agent)
+	beginsWithBatches := !isIncomplete && agent.path == ""
+	printed := make(mapDigest)
 	wasInterrupted := false
 	open := func(r *remote) iter.Seq2[client.Batch, error] {
 		switch {
 		case wasInterrupted:
-			return batchesOrEntries(ctx, r, name, func() { a.warn(missedDeletionsWarning) })
+			return batchesOrEntries(ctx, r, name, printed, func() { a.warn(missedDeletionsWarning) })
 		case beginsWithBatches:
-			return batchesOrEntries(ctx, r, name, func() {})
+			return batchesOrEntries(ctx, r, name, printed, func() {})
 		}
 		return asBatches(r.WatchMap(ctx, name))
 	}
-	printed := make(mapDigest)
 	for batch, err := range follow(ctx, a, open, false, func() { wasInterrupted = true }) {
 		if err != nil {
 			return err
@@ -58,22 +55,11 @@ func (a *app) watchMap(ctx context.Context, name string) error {
 	return nil
 }
 
-// prefersBatches reports whether a proxy may be in the way, and a snapshot is cheap. Unlike the
-// plain stream, that of batches is never silent for so long that a proxy closes it. It ignores
-// errors, which the next request reports.
-func (a *app) prefersBatches(ctx context.Context, agent *remote) bool {
-	if agent.path != "" {
-		return false
-	}
-	stats, err := ask(ctx, a, answerTime, (*client.Client).Stats)
-	return err == nil && stats.MapBytes <= maxSnapshotBytes
-}
-
 // batchesOrEntries returns the batches of a map. If the agent is too old for them or cannot vouch
 // for a snapshot, it calls fallingBack and returns the plain stream.
-func batchesOrEntries(ctx context.Context, r *remote, name string, fallingBack func()) iter.Seq2[client.Batch, error] {
+func batchesOrEntries(ctx context.Context, r *remote, name string, printed mapDigest, fallingBack func()) iter.Seq2[client.Batch, error] {
 	return func(yield func(client.Batch, error) bool) {
-		for batch, err := range r.WatchMapBatches(ctx, name) {
+		for batch, err := range splitBatches(ctx, r, name, printed) {
 			status := statusOfRefusal(err)
 			if status == http.StatusBadRequest || status == http.StatusServiceUnavailable {
 				fallingBack()

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -22,29 +25,21 @@ func refusing(status int) func(*tokenAgent, http.ResponseWriter) {
 	return func(_ *tokenAgent, w http.ResponseWriter) { server.Refuse(w, status, "not now") }
 }
 
-func havingMapBytes(size int) func(*tokenAgent, http.ResponseWriter) {
-	return func(_ *tokenAgent, w http.ResponseWriter) {
-		fmt.Fprintf(w, `{"map_bytes":%d}`, size)
-	}
-}
-
 func TestMapWatchPrefersTheStreamThatKeepsAProxyOpen(t *testing.T) {
 	changes := "\n" + `{"snapshot":false,"entries":[` + entryB + `,{"key":"a","deleted":true}]}` + "\n"
-	g := newTokenAgent(t, answering("{}"), havingMapBytes(100), answering(snapshotOfA+changes))
+	g := newTokenAgent(t, answering("{}"), answering(snapshotOfA+changes))
 	assert.Equal(t, "the exit code", exitCodeOf(g.app.watchMap(t.Context(), "m")), exit.Unreachable)
 	assert.Equal(t, "the output", g.out.String(), "a=1\nb=2\na was deleted\n")
 	assert.Equal(t, "the messages", g.said.String(), "")
 }
 
-func TestMapWatchTakesThePlainStreamIfBatchesAreRefusedOrCostly(t *testing.T) {
+func TestMapWatchTakesThePlainStreamIfBatchesAreRefused(t *testing.T) {
 	self := answering("{}")
 	plain := answering(entryA + "\n")
 	for name, g := range map[string]*tokenAgent{
-		"an older agent":     newTokenAgent(t, self, havingMapBytes(100), refusing(http.StatusBadRequest), plain),
-		"an unready agent":   newTokenAgent(t, self, havingMapBytes(100), refusing(http.StatusServiceUnavailable), plain),
+		"an older agent":     newTokenAgent(t, self, refusing(http.StatusBadRequest), plain),
+		"an unready agent":   newTokenAgent(t, self, refusing(http.StatusServiceUnavailable), plain),
 		"an unknown cluster": newTokenAgent(t, answering(incompleteSelf), plain),
-		"large maps":         newTokenAgent(t, self, havingMapBytes(maxSnapshotBytes+1), plain),
-		"an unknown size":    newTokenAgent(t, self, refusing(http.StatusForbidden), plain),
 	} {
 		assert.Equal(t, "the exit code with "+name, exitCodeOf(g.app.watchMap(t.Context(), "m")), exit.Unreachable)
 		assert.Equal(t, "the output with "+name, g.out.String(), "a=1\n")
@@ -63,4 +58,63 @@ func TestMapWatchOutlivesANewTokenOfAnAgentThatDoesNotKnowItsCluster(t *testing.
 	assert.Equal(t, "the messages", g.said.String(), "selkie: warning: "+incompleteWarning+"\n"+
 		"selkie: the token has changed; connecting again\n"+
 		"selkie: warning: "+missedDeletionsWarning+"\n")
+}
+
+// batchLine returns a line of the stream of batches.
+func batchLine(isSnapshot bool, entries ...string) string {
+	return fmt.Sprintf(`{"snapshot":%t,"entries":[%s]}`+"\n", isSnapshot, strings.Join(entries, ","))
+}
+
+func TestMapWatchPrintsAnEntryBeforeItsBatchIsComplete(t *testing.T) {
+	for stream, want := range map[string]string{
+		`{"snapshot":true,"entries":[` + entryA + `,{"ke`:      "a=1\n",
+		snapshotOfA + `{"snapshot":false,"entries":[` + entryB: "a=1\nb=2\n",
+	} {
+		g := newTokenAgent(t, answering("{}"), answering(stream))
+		assert.Equal(t, "the exit code", exitCodeOf(g.app.watchMap(t.Context(), "m")), exit.Unreachable)
+		assert.Equal(t, "the output", g.out.String(), want)
+
+		g = newTokenAgent(t, answering(stream), refusing(http.StatusForbidden))
+		clitest.WantError(t, "the end", g.app.mirrorMap(t.Context(), "m"), "not now")
+		assert.Equal(t, "the output with --reconnect", g.out.String(), want)
+	}
+}
+
+func TestMapWatchReportsMalformedJSONAndDoesNotTryAgain(t *testing.T) {
+	malformed := answering(batchLine(true, "{oops}"))
+	g := newTokenAgent(t, answering("{}"), malformed, malformed, refusing(http.StatusForbidden))
+	clitest.WantError(t, "the end", g.app.watchMap(t.Context(), "m"), "sent an invalid answer")
+	clitest.WantError(t, "the end with --reconnect", g.app.mirrorMap(t.Context(), "m"), "sent an invalid answer")
+}
+
+func TestMapWatchDeletesNothingAfterASnapshotThatBreaksOff(t *testing.T) {
+	g := newTokenAgent(t,
+		answering(snapshotOfA),
+		answering(`{"snapshot":true,"entries":[`+entryB),
+		answering(batchLine(true, entryA, entryB)),
+		refusing(http.StatusForbidden),
+	)
+	clitest.WantError(t, "the end", g.app.mirrorMap(t.Context(), "m"), "not now")
+	assert.Equal(t, "the output", g.out.String(), "a=1\nb=2\n")
+}
+
+func TestMapWatchSaysThatItIsConnectedAlthoughNothingHasChanged(t *testing.T) {
+	for _, snapshot := range []string{snapshotOfA, batchLine(true)} {
+		g := newTokenAgent(t, answering(snapshot), answering(snapshot), refusing(http.StatusForbidden))
+		clitest.WantError(t, "the end", g.app.mirrorMap(t.Context(), "m"), "not now")
+		assert.Equal(t, "reports of a connection", strings.Count(g.said.String(), "connected to"), 1)
+	}
+}
+
+func TestMapWatchPrintsMissedDeletionsFirstHoweverMuchItHasMissed(t *testing.T) {
+	large := fmt.Sprintf(`{"key":"large","value":%q}`, base64.StdEncoding.EncodeToString(make([]byte, maxHeldBytes)))
+	g := newTokenAgent(t,
+		answering("{}"),
+		revokingAfter(batchLine(true, entryA, entryB), "second", "second"),
+		answering(batchLine(true, entryB, large)),
+		answering(batchLine(true, large)), // Another key is deleted between the two snapshots.
+		answering("{}"),
+	)
+	assert.Equal(t, "the exit code", exitCodeOf(g.app.watchMap(t.Context(), "m")), exit.Unreachable)
+	assert.Equal(t, "the output", g.out.String(), "a=1\nb=2\na was deleted\nlarge=1048576 bytes\nb was deleted\n")
 }

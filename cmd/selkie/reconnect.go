@@ -8,14 +8,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"maps"
 	"net/http"
-	"slices"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
-	"github.com/selkie-go/selkie/internal/api/describe"
 )
 
 const reconnectHelp = "keep trying if the agent is gone, instead of exiting"
@@ -101,7 +97,9 @@ func (r *interruptionReport) sayOnce(notice string) {
 // mirrorMap is watchMap that outlasts the agent. What it prints always adds up to the map.
 func (a *app) mirrorMap(ctx context.Context, name string) error {
 	printed := make(mapDigest)
-	open := func(r *remote) iter.Seq2[client.Batch, error] { return needingBatches(r.WatchMapBatches(ctx, name)) }
+	open := func(r *remote) iter.Seq2[client.Batch, error] {
+		return needingBatches(splitBatches(ctx, r, name, printed))
+	}
 	for batch, err := range follow(ctx, a, open, true, func() {}) {
 		if err != nil {
 			return err
@@ -135,18 +133,8 @@ func exactKey(e client.Entry) string { return cmp.Or(string(e.KeyBytes), e.Key) 
 // A mapDigest has the keys of a map, with the hashes of their values.
 type mapDigest map[string][sha256.Size]byte
 
-// update applies a batch, and returns the changes that it makes.
+// update applies the entries of a batch, and returns those that change something.
 func (d mapDigest) update(batch client.Batch) (changes []client.Entry) {
-	if batch.Snapshot {
-		deleted := maps.Clone(d)
-		for _, e := range batch.Entries {
-			delete(deleted, exactKey(e))
-		}
-		for _, key := range slices.Sorted(maps.Keys(deleted)) {
-			delete(d, key)
-			changes = append(changes, describe.Entry(selkie.Entry{Key: key}))
-		}
-	}
 	for _, e := range batch.Entries {
 		key := exactKey(e)
 		hash := sha256.Sum256(e.Value)

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/mapstream"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -72,6 +75,24 @@ func TestReconnectingMapWatchSaysThatAnAgentIsTooOld(t *testing.T) {
 	assert.Equal(t, "messages", said.String(), "")
 }
 
+// changesOf applies a batch to a digest as a watch does, and returns what that would print.
+func changesOf(t *testing.T, digest mapDigest, batch client.Batch) (changes []client.Entry) {
+	t.Helper()
+	if !batch.Snapshot {
+		return digest.update(batch)
+	}
+	batch.Entries = append([]client.Entry{}, batch.Entries...) // An agent never sends null.
+	line, err := json.Marshal(batch)
+	assert.Must(t, err)
+	s := batchSplitter{printed: digest, holdsBack: true}
+	s.yield = func(part client.Batch, _ error) bool {
+		changes = append(changes, digest.update(part)...)
+		return true
+	}
+	assert.Must(t, s.readSnapshot(mapstream.NewReader(bytes.NewReader(line))))
+	return changes
+}
+
 func TestDigestOfAMapReturnsOnlyChanges(t *testing.T) {
 	empty, set, deleted := client.Entry{Key: "a"}, client.Entry{Key: "a", Value: []byte("1")}, client.Entry{Key: "a", Deleted: true}
 	digest := make(mapDigest)
@@ -87,7 +108,7 @@ func TestDigestOfAMapReturnsOnlyChanges(t *testing.T) {
 		{true, []client.Entry{set}, []client.Entry{set}},
 		{true, nil, []client.Entry{deleted}},
 	} {
-		assert.Equal(t, fmt.Sprint("step ", i), digest.update(client.Batch{Snapshot: step.isSnapshot, Entries: step.entries}), step.want)
+		assert.Equal(t, fmt.Sprint("step ", i), changesOf(t, digest, client.Batch{Snapshot: step.isSnapshot, Entries: step.entries}), step.want)
 	}
 }
 
@@ -96,7 +117,7 @@ func TestDigestOfAMapKeepsBinaryKeysApart(t *testing.T) {
 	second := client.Entry{Key: "\ufffd", KeyBytes: []byte{0xff}}
 	digest := make(mapDigest)
 	both := []client.Entry{first, second}
-	assert.Equal(t, "the first snapshot", digest.update(client.Batch{Snapshot: true, Entries: both}), both)
+	assert.Equal(t, "the first snapshot", changesOf(t, digest, client.Batch{Snapshot: true, Entries: both}), both)
 	second.Deleted = true
-	assert.Equal(t, "the next one", digest.update(client.Batch{Snapshot: true, Entries: both[:1]}), []client.Entry{second})
+	assert.Equal(t, "the next one", changesOf(t, digest, client.Batch{Snapshot: true, Entries: both[:1]}), []client.Entry{second})
 }

@@ -184,8 +184,7 @@ func TestMapWatchPrintsWhatItMissedDuringAChangeOfItsToken(t *testing.T) {
 	)
 	g := newTokenAgent(t,
 		answering("{}"),
-		havingMapBytes(maxSnapshotBytes+1),
-		revokingAfter(kept+"\n"+deleted+"\n"+kept+"\n", "second", "second"),
+		revokingAfter(batchLine(true, kept, deleted)+batchLine(false, kept), "second", "second"),
 		answering(`{"snapshot":true,"entries":[`+kept+","+added+"]}\n"),
 	)
 	clitest.WantError(t, "the end", g.app.watchMap(t.Context(), "m"), "is gone")

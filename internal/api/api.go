@@ -5,6 +5,7 @@ package api
 
 import (
 	"encoding/json"
+	"io"
 	"time"
 )
 
@@ -100,6 +101,10 @@ type Written struct {
 // KnowTime is how long a read waits at most for a member that is about to know its cluster.
 // It outlasts the ten seconds for which a first member waits for a call.
 const KnowTime = 12 * time.Second
+
+// A BodyReader, given to client.Client.Call as the result, reads a successful answer while it
+// arrives. Call then returns the reader's error as it is.
+type BodyReader func(body io.Reader) error
 
 // DialTime is how long a client tries to open a TCP connection. Without a limit, the kernel waits
 // up to a minute before it repeats its packet, and the client notices late that an agent is back.
