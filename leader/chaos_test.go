@@ -122,7 +122,7 @@ func (w *world) removeAwaitedMembers() {
 // drawRelease returns the release of a voter, or the empty string for the present one.
 func drawRelease(w *world, isMixed bool) string {
 	// Every seed makes this draw, so a list of another length would change all their plans.
-	release := []string{"", "", "", "0.8", "0.7", "0.6", "0.4", "0.5", "0.5"}[w.random.IntN(9)]
+	release := []string{"", "", "", "0.8", "0.7", "0.6", "0.4", "0.5", "0.10"}[w.random.IntN(9)]
 	if !isMixed {
 		return ""
 	}

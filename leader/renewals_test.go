@@ -148,7 +148,7 @@ func (m *member) restartAs(release string) {
 func TestOlderVotersKeepALeaseThroughAnUpgradeAndADowngrade(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	for _, release := range []string{"0.4", "0.5", "0.6", "0.7", "0.8"} {
+	for _, release := range []string{"0.4", "0.5", "0.6", "0.7", "0.8", "0.10"} {
 		inWorld(t, 4, abc, func(t *testing.T, w *world) {
 			w.horizon = 40 * time.Second
 			for _, m := range w.members {

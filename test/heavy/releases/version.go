@@ -30,6 +30,7 @@ var Releases = []*Version{
 	{Name: "f488dd33"}, // 0.7.0
 	{Name: "10905273"}, // 0.8.0
 	{Name: "14a4973b"}, // 0.9.0
+	{Name: "70f9b73d"}, // 0.10.0
 }
 
 // Current is the working tree, with changes that are not committed.
