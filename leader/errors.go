@@ -34,6 +34,9 @@ var (
 	errEvictedLost = alsoIs{ErrEvicted, ErrLost}
 )
 
+// errReleased answers a renewal that was still waiting when its holder released the lease.
+var errReleased = alsoIs{errors.New("leader: the holder has released the lease meanwhile"), errEvictedHeld}
+
 // An alsoIs is an error that also matches other in [errors.Is], without including other's message.
 type alsoIs struct {
 	error
