@@ -45,7 +45,6 @@ func madeUp() []experiment.Experiment {
 			fmt.Fprintln(os.Stderr, "begun")
 			select {}
 		}), nil),
-		gallery(),
 	}
 }
 

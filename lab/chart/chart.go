@@ -1,5 +1,4 @@
-// Package chart draws figures of experiments as SVG, without scripts. Pointing at a value shows its
-// number.
+// Package chart draws figures of experiments as SVG, without scripts.
 package chart
 
 import (
@@ -12,14 +11,9 @@ import (
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 
-// Style is the style sheet that a page with figures needs. It shows the numbers of a value that the
-// reader points at.
-const Style = `
+// style is the style sheet of a figure.
+const style = `
 .chart { display: block; width: 100%; height: auto; overflow: visible; font: 13px system-ui, "Segoe UI", Roboto, "Helvetica Neue", sans-serif; }
-.chart .hit { fill: transparent; stroke: none; }
-.chart .tip { visibility: hidden; pointer-events: none; fill: #000; font-size: 12px; paint-order: stroke; stroke: #fff; stroke-width: 5px; stroke-linejoin: round; }
-.chart .at:hover .tip { visibility: visible; }
-.chart .at:hover .hit { stroke: #111; stroke-width: 1.5px; }
 `
 
 // The approximate size of text, and the least distance between labels, in pixels.
@@ -51,18 +45,18 @@ func SVG(f experiment.Figure, width, height int) string {
 	d.lay()
 	d.grid()
 	d.marks()
-	d.tips()
 	d.WriteString("</svg>")
 	return d.String()
 }
 
-// File returns a figure as a complete SVG file, with its title and legend.
+// File returns a figure as a complete SVG file, with its title, description and legend.
 func File(f experiment.Figure, width, height int) string {
 	const line, left = 20, 10
 	var b strings.Builder
 	head := 2*line + line*len(Legend(f))
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d"><style>%[3]s text { font: 13px system-ui, sans-serif; }</style><rect width="100%%" height="100%%" fill="#fff"/>`,
-		width+2*left, height+head+line, Style)
+		width+2*left, height+head+line, style)
+	fmt.Fprintf(&b, `<desc>%s</desc>`, html.EscapeString(f.Text))
 	fmt.Fprintf(&b, `<text x="%d" y="%d" font-weight="bold">%s</text>`, left, line, html.EscapeString(f.Title))
 	for i, entry := range Legend(f) {
 		y := line*(i+2) - 12
@@ -207,18 +201,4 @@ func (d *drawing) rule(t tick, x1, y1, x2, y2 float64) {
 
 func (d *drawing) label(x, y float64, anchor, more, text string) {
 	fmt.Fprintf(d, `<text x="%.1f" y="%.1f" text-anchor="%s" fill="#333"%s>%s</text>`, x, y, anchor, more, html.EscapeString(text))
-}
-
-// Omitted returns which series have values that the picture does not show, and how many. They are not
-// finite, or not above zero on a logarithmic axis.
-func Omitted(f experiment.Figure) string {
-	d := drawing{figure: f}
-	var parts []string
-	for _, s := range f.Series {
-		n := max(len(s.X), len(s.Y)) - len(d.points(s))
-		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%d of %s", n, s.Name))
-		}
-	}
-	return strings.Join(parts, ", ")
 }

@@ -55,13 +55,10 @@ func TestEveryMarkIsDrawn(t *testing.T) {
 			if parsed(t, svg); !strings.Contains(svg, want) {
 				t.Errorf("no %s for %s in\n%s", want, mark, svg)
 			}
-			if !strings.Contains(svg, "<tspan x=\"8\">one: 1 → 1</tspan>") {
-				t.Errorf("the value of %s cannot be seen in\n%s", mark, svg)
-			}
 		}
 	}
-	if n := parsed(t, SVG(one(experiment.MarkBars, x, y), 860, 420))["rect"]; n != 6 {
-		t.Errorf("%d bars for three values, and as many places to point at", n)
+	if n := parsed(t, SVG(one(experiment.MarkBars, x, y), 860, 420))["rect"]; n != 3 {
+		t.Errorf("%d bars for three values", n)
 	}
 }
 
@@ -70,11 +67,9 @@ func TestValuesThatAreNotFiniteAreLeftOut(t *testing.T) {
 	f := one(experiment.MarkLine, []float64{1, 2, 3, nan, 5, 6, 7}, []float64{1, nan, 3, 4, inf, -inf, 7, 8})
 	svg := SVG(f, 860, 420)
 	parsed(t, svg)
-	if got := Omitted(f); got != "5 of one" {
-		t.Errorf("%q are said to be left out, not 4 and one without a partner", got)
-	}
-	if got := Omitted(one(experiment.MarkLine, []float64{1}, []float64{0})); got != "" {
-		t.Errorf("%q are said to be left out, but none was", got)
+	d := drawing{figure: f}
+	if n := len(d.points(f.Series[0])); n != 3 {
+		t.Errorf("%d values are drawn, want 3", n)
 	}
 	for _, mark := range []experiment.SeriesMark{experiment.MarkLine, experiment.MarkTheory, experiment.MarkPoints, experiment.MarkBars} {
 		for _, values := range [][]float64{nil, {}, {0}, {-3}, {5}, {0, 0}, {-1, 0, 1}, {nan}, {0, 0.001}, {3e5, 3e5 + 1}, {1e-300, 1e300}, {-math.MaxFloat64, math.MaxFloat64}} {

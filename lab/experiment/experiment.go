@@ -157,12 +157,12 @@ func (out *Outcome) beside(metric string, published, measured float64, samples i
 
 // A Figure has the data of a plot.
 type Figure struct {
-	Title string `json:"title"`
+	Title string
 	// Text explains the figure to readers who do not know the code.
-	Text   string   `json:"text"`
-	X      Axis     `json:"x"`
-	Y      Axis     `json:"y"`
-	Series []Series `json:"series"`
+	Text   string
+	X      Axis
+	Y      Axis
+	Series []Series
 }
 
 // series returns the series with a name, and adds it if it is new. The pointer is valid until the next one is added.
@@ -176,17 +176,17 @@ func (f *Figure) series(name string, mark SeriesMark) *Series {
 
 // An Axis is the x or y axis of a figure.
 type Axis struct {
-	Label string   `json:"label"`
-	Log   bool     `json:"log,omitempty"`
-	Names []string `json:"names,omitempty"` // names for the values 0, 1, …
+	Label string
+	Log   bool
+	Names []string // names for the values 0, 1, …
 }
 
 // A Series is a list of points, sorted by X.
 type Series struct {
-	Name string     `json:"name"`
-	Mark SeriesMark `json:"mark"`
-	X    []float64  `json:"x"`
-	Y    []float64  `json:"y"`
+	Name string
+	Mark SeriesMark
+	X    []float64
+	Y    []float64
 }
 
 // add appends a point.
