@@ -105,7 +105,9 @@ func restoreState(p nodeFault, m savedState) Boot {
 		return Boot{}
 	}
 	kept := slices.DeleteFunc(slices.Clone(m.records), func(swim.Update[ID]) bool { return p.rng.below(100) < int(p.f.Amount) })
-	return Boot{Known: kept, entries: m.entries}
+	isOwn := func(u swim.Update[ID]) bool { return u.ID.Node == p.n.number }
+	lostOwnRecord := slices.ContainsFunc(m.records, isOwn) && !slices.ContainsFunc(kept, isOwn)
+	return Boot{Known: kept, entries: m.entries, lostOwnRecord: lostOwnRecord}
 }
 
 func (p nodeFault) reuse(r *PlanRun) func() {

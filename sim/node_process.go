@@ -48,7 +48,7 @@ func (n *Node) Start(b Boot) {
 	w.note(n, EventStart, life)
 	n.changes.begin(w.Trace != nil)
 	w.oracle.began(n)
-	w.reporter.began(n)
+	w.reporter.began(n, b)
 	n.owner.restore(b.entries)
 	if len(b.Known) > 0 {
 		n.Apply(b.Known, false)

@@ -34,6 +34,8 @@ type nodeHistory struct {
 	ties    bool   // its identity ties with the latest earlier one
 	probing rounds
 
+	lostOwnRecord bool // The process started from a saved state that had lost its own record.
+
 	leftCalm swim.Instant // when it left a calm cluster, if it did
 	asked    swim.Instant // when a member last announced to its address
 }
@@ -55,7 +57,7 @@ func (c *reporter) of(n *Node) *nodeHistory {
 }
 
 // began is called when a process starts.
-func (c *reporter) began(n *Node) {
+func (c *reporter) began(n *Node, b Boot) {
 	if n.original != nil {
 		return // the report ignores duplicates
 	}
@@ -64,6 +66,7 @@ func (c *reporter) began(n *Node) {
 	c.endNews(n, NewsCrash, NewsLeave, NewsStart, NewsMetadata)
 	*c.of(n) = nodeHistory{open: c.of(n).open, started: c.w.now, ended: c.of(n).ended, newest: c.of(n).newest, life: self.ID.Life, raised: c.w.now}
 	c.of(n).noteLife(self.ID.Life)
+	c.of(n).lostOwnRecord = b.lostOwnRecord
 	c.begin(n, NewsStart, pendingNews{life: self.ID.Life}, func(*Node) bool { return true })
 }
 

@@ -148,6 +148,9 @@ func (c *Core[ID, Addr]) SetMetadata(version uint64, rt Runtime[ID]) error {
 // an earlier identity of our address says that this process follows that one: packets
 // for the earlier identity are then for us.
 //
+// A saved state must therefore include the member's own record, which [Core.State] yields first.
+// Without it, members that restart together drop each other's packets, and may be declared down.
+//
 // A record of generation 0 stands for whichever process runs at its address, so applying it as Down
 // names a seed until the record is forgotten. This needs an identity with the method Generation of [ID].
 //
