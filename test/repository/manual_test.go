@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -34,5 +35,17 @@ func TestPagesThatReleasesNameKeepTheirSubjects(t *testing.T) {
 		if !strings.Contains(string(read(t, page)), subject) {
 			t.Errorf("%s lacks %q", page, subject)
 		}
+	}
+}
+
+// The guide disables the server's own unit, so nothing else starts the server after a reboot.
+func TestGuideToFailoversEnablesTheUnitOfTheJob(t *testing.T) {
+	t.Chdir(root)
+	page, err := os.ReadFile("docs/agent/failover.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(page), "systemctl enable --now redis-lead") {
+		t.Error("docs/agent/failover.md never enables the unit of the job")
 	}
 }
