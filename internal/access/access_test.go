@@ -145,3 +145,12 @@ func TestReportOfALargeClusterStaysShort(t *testing.T) {
 		t.Errorf("the findings have %d bytes: %.500q", len(text), text)
 	}
 }
+
+func TestAdviceForAbsentMembersPresumesNoChangeOfKeys(t *testing.T) {
+	for _, reason := range []Reason{Down, Left} {
+		remedy := unknown([]Member{{Name: "m", Unknown: reason}})[0].Remedy
+		if !strings.HasPrefix(remedy, "if you have changed keys") {
+			t.Errorf("the advice for %q is %q", reason, remedy)
+		}
+	}
+}
