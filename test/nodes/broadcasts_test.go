@@ -3,6 +3,7 @@ package nodes
 import (
 	"encoding/binary"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -96,6 +97,8 @@ func TestMemberThatWasCutOffGetsOrCountsEachBroadcast(t *testing.T) {
 			lost := nodes[2].Stats().BroadcastsLost
 			assert.Equal(t, "received and lost", got.Load()+int64(lost), 3)
 			assert.Equal(t, "some are lost", lost > 0, seconds > 30)
+			blamesReader := strings.Contains(nodetest.ProblemOf(nodes[2], selkie.ProblemLost), "too slow")
+			assert.Equal(t, "the reader is blamed", blamesReader, false)
 		})
 	}
 }

@@ -98,7 +98,7 @@ func (s *Server) warnings() []api.Warning {
 	all := []api.Warning{}
 	if text := s.insight.FruitlessSeeds(); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
-	} else if r := s.insight.Report(); r.Knowledge == insight.Partial && len(s.node.Problems()) == 0 { // A problem soon replaces this.
+	} else if r := s.insight.Report(); r.Knowledge == insight.Partial && !slices.ContainsFunc(s.node.Problems(), mayHinderJoining) { // A problem soon replaces this.
 		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + r.Why.Error()})
 	}
 	if s.cfg.Warnings != nil {
@@ -106,6 +106,10 @@ func (s *Server) warnings() []api.Warning {
 	}
 	return all
 }
+
+// mayHinderJoining reports whether a problem may explain why a member has not found its cluster. A
+// pause does not, because it is over by the time it is reported.
+func mayHinderJoining(p selkie.Problem) bool { return p.Kind != selkie.ProblemPaused }
 
 // problems returns the current problems of the node and of its program.
 func (s *Server) problems() []concern.Problem {

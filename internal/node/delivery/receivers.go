@@ -85,8 +85,17 @@ func (w *Inbox) isLate(r *Request) bool {
 		return false
 	}
 	w.lastLate = time.Now()
-	w.lostDirect++
+	if r.couldBeServed() {
+		w.lostDirect++
+	}
 	return true
+}
+
+// couldBeServed reports whether a faster reader would have taken a late request in time. That is
+// not so if this process was paused, or if the request came with no time left, as from a caller
+// that was paused. Such a caller states a millisecond, because zero means no deadline.
+func (r *Request) couldBeServed() bool {
+	return r.deadline.Sub(r.arrived) > time.Millisecond && !r.env.WasPausedSince(r.arrived)
 }
 
 // admit reports whether to deliver the request to the application. If not, it rejects the request.

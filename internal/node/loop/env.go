@@ -23,6 +23,7 @@ type Env struct {
 	started time.Time
 	calls   chan Call
 	waiters []*waiter // Only the loop may use waiters.
+	pauses  pauses
 
 	ctx     context.Context // until the node is closed
 	end     context.CancelFunc

@@ -49,7 +49,7 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 		problems int
 	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
 		s := Dir{writing: c.writing, cfg: Config{Problems: problem.NewList(slog.New(slog.DiscardHandler))}}
-		s.begin(s.next.Add(c.after))
+		s.begin(s.next.Add(c.after), c.after)
 		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.cfg.Problems.Current(time.Now())), c.problems)
 		s.Close() // without a lock, as on some file systems
 	}

@@ -42,7 +42,8 @@ func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, erro
 	now := cfg.Hooks.Now()
 	j, aside, err := journal.Open(journal.Config{
 		Path: filepath.Join(cfg.Path, mapsFileName), Label: cfg.Credentials.Cluster(), Admit: cfg.Hooks.Write,
-		Load: func(record []byte) error { return store.Load(now, record) },
+		Load:    func(record []byte) error { return store.Load(now, record) },
+		Running: cfg.Env.Running,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("selkie: Config.DataDir: %w", err)

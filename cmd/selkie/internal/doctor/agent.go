@@ -18,7 +18,7 @@ import (
 func agent(e *Evidence) (found []Finding) {
 	if !e.IsReady {
 		f := Finding{Level: Failure, Text: "it is not ready"}
-		if len(e.Problems) == 0 {
+		if len(e.Problems) == 0 || len(e.Problems) == 1 && e.hasProblem(selkie.ProblemPaused) { // A pause is never the reason.
 			f.Remedy = concern.NotReady.Remedy
 		}
 		// The problem with seeds, which follows, has the same details as the reason.
@@ -91,12 +91,12 @@ func disk(e *Evidence) (found []Finding) {
 	case d.Dir == "":
 		return skipped("there is no --data-dir: after a restart the agent needs a seed, and gets the maps from others")
 	case d.Error != "":
-		return []Finding{{Level: Failure, Text: "a test file cannot be written: " + d.Error, Remedy: concern.OfProblem(string(selkie.ProblemStorage)).Remedy}}
+		return []Finding{e.allowForPause(Finding{Level: Failure, Text: "a test file cannot be written: " + d.Error, Remedy: concern.OfProblem(string(selkie.ProblemStorage)).Remedy})}
 	}
 	took := time.Duration(d.WriteSeconds * float64(time.Second))
 	text := fmt.Sprintf("a write to %s takes %v", d.Dir, took.Round(time.Millisecond/10))
 	if took >= slowDisk {
-		found = append(found, Finding{Level: Warning, Text: text, Remedy: "use a faster or less busy disk: a crash loses what is not flushed"})
+		found = append(found, e.allowForPause(Finding{Level: Warning, Text: text, Remedy: "use a faster or less busy disk: a crash loses what is not flushed"}))
 	}
 	if d.FreeBytes != nil {
 		free := fmt.Sprintf("%d MiB are free", *d.FreeBytes>>20)
@@ -105,6 +105,14 @@ func disk(e *Evidence) (found []Finding) {
 		}
 	}
 	return access.OrFine(found, "%s", text)
+}
+
+// allowForPause adds to the remedy for a slow test of the disk that a pause may be the cause.
+func (e *Evidence) allowForPause(f Finding) Finding {
+	if e.Disk.WriteSeconds >= slowDisk.Seconds() && e.hasProblem(selkie.ProblemPaused) {
+		f.Remedy = "try again, because the agent may have been paused during the test; otherwise " + f.Remedy
+	}
+	return f
 }
 
 func certificates(e *Evidence) []Finding {

@@ -154,3 +154,15 @@ func TestOldAddressOfAMemberThatHasMovedIsNoFinding(t *testing.T) {
 		assert.Equal(t, f.Text, f.Level, OK)
 	}
 }
+
+func TestPauseIsAWarningThatExplainsASlowDiskButNotUnreadiness(t *testing.T) {
+	e := healthy(t)
+	e.Problems = []concern.Problem{{Kind: "paused", Text: "for 9s"}}
+	e.IsReady = false
+	e.Disk.WriteSeconds = 9
+	found := agent(e)
+	assert.Equal(t, "the remedy for unreadiness", found[0].Remedy, concern.NotReady.Remedy)
+	assert.Equal(t, "the level of the pause", found[1].Level, Warning)
+	assert.Equal(t, "the setting is named", strings.Contains(found[1].Remedy, "--longest-pause"), true)
+	assert.Equal(t, "the disk is excused", strings.Contains(disk(e)[0].Remedy, "paused"), true)
+}

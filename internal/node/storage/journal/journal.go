@@ -29,11 +29,15 @@ type Config struct {
 	// Admit is called before each write, and returns how many bytes to write. Tests use it to
 	// simulate disk failures.
 	Admit func(size int) (int, error)
+	// Running returns for how long the process has run, so that its pauses are not blamed on the
+	// disk.
+	Running func() time.Duration
 }
 
 // A Journal is an open file. Its methods may be called concurrently.
 type Journal struct {
 	label        string
+	running      func() time.Duration
 	wake, urgent chan struct{}
 
 	// Only Run may use the following three fields.
@@ -43,10 +47,10 @@ type Journal struct {
 
 	mu       sync.Mutex
 	waiting  [][]byte
-	bytes    int       // bytes is the total size of the waiting records.
-	overflow bool      // Some records found no room, so only a snapshot can save them.
-	since    time.Time // since is when the oldest unsaved record came.
-	appended uint64    // appended and saved count records.
+	bytes    int           // bytes is the total size of the waiting records.
+	overflow bool          // Some records found no room, so only a snapshot can save them.
+	since    time.Duration // since is the running time at which the oldest unsaved record came.
+	appended uint64        // appended and saved count records.
 	saved    uint64
 	failure  error         // failure is the error of the latest attempt to write.
 	attempt  chan struct{} // attempt is closed when the next attempt to write has ended.
@@ -76,7 +80,7 @@ type Aside struct{ Path, Reason string }
 // error and stays as it is.
 func Open(cfg Config) (*Journal, *Aside, error) {
 	j := &Journal{
-		label: cfg.Label, file: file{path: cfg.Path, admit: cfg.Admit},
+		label: cfg.Label, running: cfg.Running, file: file{path: cfg.Path, admit: cfg.Admit},
 		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), attempt: make(chan struct{}),
 	}
 	isRefused := false
@@ -93,7 +97,7 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 	}
 	if c.isDamaged || isRefused {
 		j.appended = 1
-		j.since = time.Now()
+		j.since = j.running()
 		chans.Signal(j.wake)
 		name, err := durable.WriteAside(cfg.Path, func(out io.Writer) error { return copyFile(out, cfg.Path) })
 		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
@@ -171,7 +175,7 @@ func (j *Journal) Append(record []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.appended == j.saved {
-		j.since = time.Now()
+		j.since = j.running()
 	}
 	j.appended++
 	j.queue(append(j.waiting, record), j.bytes+len(record))
@@ -228,7 +232,7 @@ func (j *Journal) Err() error {
 }
 
 func (j *Journal) err() error {
-	if j.failure == nil && j.saved < j.appended && time.Since(j.since) > slow {
+	if j.failure == nil && j.saved < j.appended && j.running()-j.since > slow {
 		return ErrSlow
 	}
 	return j.failure
@@ -272,7 +276,7 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	j.mu.Lock()
 	records, size, overflow, last := j.waiting, j.bytes, j.overflow, j.appended
-	began := time.Now()
+	began := j.running()
 	j.waiting = nil
 	j.bytes = 0
 	j.overflow = false

@@ -37,7 +37,7 @@ func open(t *testing.T, path string) *table {
 	t.Helper()
 	x := &table{records: make(map[byte][]byte)}
 	var err error
-	x.Journal, x.aside, err = Open(Config{Path: path, Label: "shop", Load: x.load, Admit: x.admit})
+	x.Journal, x.aside, err = Open(Config{Running: stopwatch(), Path: path, Label: "shop", Load: x.load, Admit: x.admit})
 	assert.Must(t, err)
 	stop, done := make(chan struct{}), make(chan error)
 	go func() { done <- x.Run(stop, 0, x.snapshot) }()
@@ -135,13 +135,13 @@ func TestDamageAtAnyByteCostsOneRecordAndIsKept(t *testing.T) {
 
 func TestForeignFilesAreNotOverwritten(t *testing.T) {
 	path, file := sample(t)
-	_, aside, err := Open(Config{Path: path, Label: "other"})
+	_, aside, err := Open(Config{Running: stopwatch(), Path: path, Label: "other"})
 	assert.Must(t, err)
 	wantSaved(t, aside.Path, "[a1 b1 c1]")
 
 	later := bytes.Replace(file, []byte("maps 1"), []byte("maps 2"), 1)
 	assert.Must(t, os.WriteFile(path, later, 0o600))
-	_, _, err = Open(Config{Path: path})
+	_, _, err = Open(Config{Running: stopwatch(), Path: path})
 	if got, _ := os.ReadFile(path); !errors.Is(err, durable.ErrVersion) || !bytes.Equal(got, later) ||
 		!strings.Contains(err.Error(), `"selkie maps 2", expected "selkie maps 1"`) {
 		t.Errorf("a later format: %v", err)
@@ -248,7 +248,7 @@ func TestOpeningNeedsMemoryForOnlyOneRecord(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	count := 0
-	_, _, err := Open(Config{Path: path, Label: "shop", Load: func([]byte) error { count++; return nil }})
+	_, _, err := Open(Config{Running: stopwatch(), Path: path, Label: "shop", Load: func([]byte) error { count++; return nil }})
 	runtime.ReadMemStats(&after)
 	assert.Must(t, err)
 	assert.Equal(t, "records", count, len(records))
@@ -267,4 +267,10 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q is written as %q", file, again)
 		}
 	})
+}
+
+// stopwatch returns the running time of a process that is never paused.
+func stopwatch() func() time.Duration {
+	began := time.Now()
+	return func() time.Duration { return time.Since(began) }
 }
