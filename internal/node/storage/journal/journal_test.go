@@ -88,7 +88,11 @@ func (x *table) String() string { return fmt.Sprintf("%.2s", slices.Collect(x.sn
 // sample returns a path, and a file with three records of two bytes.
 func sample(t *testing.T) (path string, file []byte) {
 	path = filepath.Join(t.TempDir(), "maps")
-	assert.Must(t, open(t, path).put("a1", "b1", "c1").close())
+	// The first write is a snapshot. A record that was appended during it would be saved twice.
+	x := open(t, path)
+	x.load([]byte("a1"))
+	x.load([]byte("b1"))
+	assert.Must(t, x.put("c1").close())
 	file, err := os.ReadFile(path)
 	assert.Must(t, err)
 	return path, file
