@@ -130,13 +130,13 @@ func (d *directory) fail(err error, isUntrusted bool) {
 	d.shownUntil = now.Add(2 * reopenAfter) // A disk that is almost full works for a moment after each try.
 }
 
-// noteWrite reports a disk that was slow twice in a row. A single slow write may have been a pause
-// of the process.
-func (d *directory) noteWrite(took time.Duration) {
+// noteWrite reports a disk that was slow twice in a row. ran is the part of took in which the
+// process was not paused. A voter that keeps pausing is slow too, but its disk is not to blame.
+func (d *directory) noteWrite(took, ran time.Duration) {
 	until := time.Now().Add(slownessShown)
 	d.staysSlow = d.wasSlow && took > slowWrite
-	if d.staysSlow && until.After(d.shownUntil) {
-		d.problem = fmt.Sprintf("Leases may be lost, because the disk is slow: a write to %s took %v.", d.path, took.Round(10*time.Millisecond))
+	if d.staysSlow && ran > slowWrite && until.After(d.shownUntil) {
+		d.problem = fmt.Sprintf("Leases may be lost, because the disk is slow: a write to %s took %v.", d.path, ran.Round(10*time.Millisecond))
 		d.shownUntil = until
 	}
 	d.wasSlow = took > slowWrite

@@ -76,7 +76,7 @@ type Voter struct {
 	syncs        uint64
 	dropped      atomic.Uint64
 	report       atomic.Pointer[Report]
-	turnBegan    atomic.Pointer[time.Time] // turnBegan is nil between turns. It lets Report notice a stuck write.
+	turnTime     stopwatch // turnTime is stopped between turns. It lets Report notice a stuck write.
 }
 
 // New opens the directory, and sets the member's tag. It returns an error if the directory is not
@@ -117,7 +117,7 @@ func New(cfg Config) (*Voter, error) {
 func (v *Voter) Report() Report {
 	report := *v.report.Load()
 	report.Dropped = v.dropped.Load()
-	if began := v.turnBegan.Load(); began != nil && time.Since(*began) > stuckAfter {
+	if v.turnTime.elapsed() > stuckAfter {
 		report.Trouble = fmt.Sprintf("This member does not vote, because a write to %s has not finished in %v.", v.cfg.Dir, stuckAfter)
 	}
 	return report
@@ -161,8 +161,9 @@ func (v *Voter) Run(ctx context.Context) {
 
 // turn handles one input and all that are waiting, so that they share a write to the disk.
 func (v *Voter) turn(first func() error) {
-	v.turnBegan.Store(new(time.Now()))
-	defer v.turnBegan.Store(nil)
+	began := time.Now()
+	v.turnTime.start()
+	defer v.turnTime.stop()
 	led, epoch := v.replica.leads(), v.replica.epoch()
 	wasSlow, syncs := v.directory.wasSlow, v.syncs
 	err := catchPanic(func() error {
@@ -182,7 +183,7 @@ func (v *Voter) turn(first func() error) {
 	if err != nil {
 		v.fail(err)
 	} else if v.syncs > syncs {
-		v.directory.noteWrite(time.Since(*v.turnBegan.Load()))
+		v.directory.noteWrite(time.Since(began), v.turnTime.elapsed())
 	}
 	if v.replica.leads() != led || v.directory.wasSlow != wasSlow {
 		_ = v.publish() // Other members must learn of a new leader or a slow disk at once.
