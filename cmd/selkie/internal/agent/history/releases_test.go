@@ -23,6 +23,7 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"f488dd33": "2027-01-02",
 		"10905273": "2027-01-03",
 		"14a4973b": "2027-01-03",
+		"70f9b73d": "2027-01-04",
 	} {
 		soonAfter := clitest.ParseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, clitest.ReleasedFile(t, release, "history"), soonAfter) })

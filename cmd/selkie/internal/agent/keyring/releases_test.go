@@ -43,6 +43,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"14a4973b", "keys-dropped", "944f73b5 48ec2923", "944f73b5 48ec2923", [2]string{"2027-01-02", "2027-01-03"}},
 		{"14a4973b", "keys-none", "none 48ec2923", "none 48ec2923", [2]string{"2027-01-03", "2027-01-04"}},
 		{"14a4973b", "keys-none-retired", "48ec2923 none", "48ec2923", [2]string{"2027-01-03", "2027-01-04"}},
+		{"70f9b73d", "keys", "0826f422 75612e38 60d7052f", "0826f422 75612e38", [2]string{"2027-01-04", "2027-01-05"}},
+		{"70f9b73d", "keys-dropped", "0826f422 75612e38", "0826f422 75612e38", [2]string{"2027-01-03", "2027-01-04"}},
+		{"70f9b73d", "keys-none", "none 75612e38", "none 75612e38", [2]string{"2027-01-04", "2027-01-05"}},
+		{"70f9b73d", "keys-none-retired", "75612e38 none", "75612e38", [2]string{"2027-01-04", "2027-01-05"}},
 	} {
 		text := clitest.ReleasedFile(t, sample.release, sample.name)
 		f, err := ReadFile(clitest.PrivateFile(t, "keys", text), false)
@@ -89,6 +93,10 @@ var releasedDrops = map[string]struct {
 	"14a4973b": {
 		kept:    []string{"944f73b5", "48ec2923"},
 		dropped: map[string]string{"3e8c54de": "2027-01-02 23:47:08", "95076d74": "2027-01-02 23:47:05"},
+	},
+	"70f9b73d": {
+		kept:    []string{"0826f422", "75612e38"},
+		dropped: map[string]string{"60d7052f": "2027-01-03 15:31:26", "50dd38cc": "2027-01-03 15:31:24"},
 	},
 }
 

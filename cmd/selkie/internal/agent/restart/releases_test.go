@@ -25,6 +25,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "f488dd33", soonAfter: "2027-01-01 22:11:13", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "10905273", soonAfter: "2027-01-02 13:50:00", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "14a4973b", soonAfter: "2027-01-02 23:47:13", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "70f9b73d", soonAfter: "2027-01-03 15:31:32", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := clitest.ReleasedFile(t, sample.release, "restart")
@@ -71,6 +72,11 @@ func TestReleasedRestartFileHasItsLease(t *testing.T) {
 			release: "14a4973b", soonAfter: "2027-01-02 23:47:13",
 			holder: "vm:13607:6cigci3q3o secret=FEMCGSP4V662YOJJLF2I",
 			token:  1798933625761338, expires: "2027-01-02 23:47:15.87433089",
+		},
+		{
+			release: "70f9b73d", soonAfter: "2027-01-03 15:31:32",
+			holder: "ann:25971:zbbmwyxiw7 secret=TDR3KE24Q26XID5BQIXE",
+			token:  1798990283016507, expires: "2027-01-03 15:31:35.215242346",
 		},
 	} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "restart", clitest.ReleasedFile(t, sample.release, "restart")))
