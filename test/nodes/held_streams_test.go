@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"syscall"
 	"testing"
@@ -9,9 +10,9 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/swim"
 	tcp "github.com/selkie-go/selkie/transport/stream"
@@ -55,13 +56,13 @@ func TestQuickRestartIsNoDeath(t *testing.T) {
 	})
 }
 
-// Rule 11.8.
-//
-// TODO: In one run of about 240, a member missed the restart of the last round, and reported down
-// and up instead. Find a schedule that shows this with internal/tools/repeat.
+// Rule 11.8. Very rarely, a member has reported down and up instead of the restart in the last
+// round. The cause is unknown, so the test needs a runtime that can replay a failure.
 func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
+	if os.Getenv(replay.SeedVariable) == "" {
+		t.Skip("'.ci/sim orders' runs this test with seeds that can be replayed")
+	}
 	t.Parallel()
-	long.Only(t)
 	nodetest.InRack(t, 6, func(t *testing.T, r *nodetest.Rack) {
 		for round := range 25 {
 			pair := []int{0, 1 + round%5}
