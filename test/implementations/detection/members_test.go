@@ -26,7 +26,7 @@ type library struct {
 var libraries = []library{{"selkie", startSelkie}, {"memberlist", startMemberlist}}
 
 type member struct {
-	count func() int // count returns the number of members that this one lists.
+	count func() int // count returns the number of active members that this one lists.
 	stop  func() error
 }
 
@@ -44,7 +44,10 @@ func startSelkie(t *testing.T, socket *simnet.Socket, onDown func(netip.AddrPort
 			}
 		}
 	}()
-	return member{count: func() int { return len(slices.Collect(node.Members())) }, stop: node.Close}
+	count := func() int {
+		return len(slices.DeleteFunc(slices.Collect(node.Members()), func(m selkie.Member) bool { return !m.State.Active() }))
+	}
+	return member{count: count, stop: node.Close}
 }
 
 func startMemberlist(t *testing.T, socket *simnet.Socket, onDown func(netip.AddrPort)) member {
