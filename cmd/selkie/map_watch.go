@@ -43,7 +43,7 @@ func (a *app) watchMap(ctx context.Context, name string) error {
 		switch {
 		case wasInterrupted:
 			entries = printed.update(batch)
-		case agent.tokenFile != nil: // Otherwise the stream cannot begin anew.
+		case beginsWithBatches || agent.tokenFile != nil: // Otherwise the stream cannot begin anew.
 			printed.update(batch)
 		}
 		for _, e := range entries {
