@@ -2,12 +2,14 @@ package diagnosis
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -133,5 +135,30 @@ func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 		time.Sleep(time.Minute)
 		run(true)
 		log.Want(t, "stepped forward by 1s")
+	})
+}
+
+func TestShorterPauseDoesNotHideTheLongestRecentOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		problems := problem.NewList(slog.New(slog.NewTextHandler(&log, nil)))
+		d := NewMonitor(Config{Problems: problems, Period: time.Second})
+		pause := func(length time.Duration) string {
+			time.Sleep(length)
+			d.NotePause(loop.Pause{AtLeast: length, AtMost: length})
+			return problems.Current(time.Now())[0].Text
+		}
+		pause(4 * time.Second)
+		pause(15 * time.Second)
+		text := pause(4 * time.Second)
+		assert.Equal(t, "the problem has the longest", strings.Contains(text, "between 15s"), true)
+		time.Sleep(problem.IncidentDuration / 2)
+		problems.LogDelayed(time.Now())
+		assert.Equal(t, "the log has the longest", strings.Contains(log.String(), "between 15s"), true)
+
+		pause(9 * time.Second)
+		time.Sleep(problem.IncidentDuration / 2)
+		text = pause(4 * time.Second)
+		assert.Equal(t, "the next longest follows", strings.Contains(text, "between 9s"), true)
 	})
 }
