@@ -50,6 +50,9 @@ func (s *Scene) health(a Agent, services []Service) Health {
 		if c.Kind == concern.OfProblem("leader-voter") {
 			return -1 // A missing voter matters more than other members that are down.
 		}
+		if c.Kind == concern.OfProblem("paused") {
+			return len(concern.Areas()) // A pause is over, so every other warning matters more.
+		}
 		return slices.Index(concern.Areas(), c.Area)
 	}
 	slices.SortStableFunc(h.Concerns, func(a, b concern.Concern) int {

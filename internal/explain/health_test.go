@@ -50,3 +50,15 @@ func TestHealthNamesTheWorstConcernAndNeverGuesses(t *testing.T) {
 		assert.Equal(t, "the judgement", fmt.Sprintf("%s: %s %v", o.Level, o.Headline, o.Findings), want)
 	}
 }
+
+func TestPauseDisplacesNoOtherWarningFromTheHeadline(t *testing.T) {
+	scene := new(History).Scene(noon, cluster(4))
+	for _, a := range []Agent{
+		{Problems: []concern.Problem{{Kind: "lost", Text: "some were dropped"}}},
+		{Health: maxHealthScore + 1},
+	} {
+		want := scene.Health(a).Headline
+		a.Problems = append([]concern.Problem{{Kind: "paused", Text: "for 9s"}}, a.Problems...)
+		assert.Equal(t, "the headline", scene.Health(a).Headline, want)
+	}
+}
