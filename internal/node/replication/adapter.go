@@ -86,7 +86,7 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	c.spreader = c.newRelay()
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
-		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: c.handle,
+		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relays: c.relays, Handle: c.handle,
 		Go:   cfg.Loop.Go, // The endpoint starts goroutines only from the loop.
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
@@ -231,12 +231,17 @@ func (c *Adapter) stream(ctx context.Context, to swim.ID, call rpc.StreamCall) (
 	return result, err
 }
 
-func (c *Adapter) relay(target swim.ID) (swim.ID, bool) {
-	others := slices.DeleteFunc(c.Members().Active(), func(id swim.ID) bool { return id == target })
-	if len(others) == 0 {
-		return swim.ID{}, false
+func (c *Adapter) relays(target swim.ID) (preferred, random swim.ID) {
+	c.loop.DoIfOpen(func() {
+		if id, ok := c.loop.Core().PreferredRelay(); ok && id != target {
+			preferred = id
+		}
+	})
+	others := slices.DeleteFunc(c.Members().Active(), func(id swim.ID) bool { return id == target || id == preferred })
+	if len(others) > 0 {
+		random = others[rand.IntN(len(others))]
 	}
-	return others[rand.IntN(len(others))], true
+	return preferred, random
 }
 
 // HandleDatagram handles one fragment of an RPC. The loop calls it.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -51,24 +52,57 @@ func readResult(result []byte) ([]byte, error) {
 	return nil, errFailed
 }
 
-// relay makes a call through a third member, or through a random one if via is zero.
-func (c *Endpoint) relay(ctx context.Context, via, to swim.ID, body []byte, answerSize int) (answer []byte, used swim.ID, err error) {
-	if via == (swim.ID{}) {
-		var ok bool
-		via, ok = c.cfg.Relay(to)
-		if !ok {
-			return nil, via, errSilent
+// findRelay makes a call through the preferred relay, and also through a random one as soon as the
+// first has failed or is late. It can take seconds to find that a relay is dead or misses the
+// target, so the second does not wait for that.
+func (c *Endpoint) findRelay(ctx context.Context, a attempt) outcome {
+	preferred, random := c.cfg.Relays(a.to)
+	if preferred == (swim.ID{}) {
+		return c.relay(ctx, a, random)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first outcome
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		first = c.relay(WhenStalled(ctx, func() {}), a, preferred) // The direct ways have reported the stall.
+		if first.isAnswer() {
+			cancel()
 		}
+	}()
+	select {
+	case <-done:
+		if first.isAnswer() {
+			return first
+		}
+	case <-time.After(min(2*c.cfg.RoundTrips.RetryAfter(preferred), c.cfg.RoundTrip)): // The call takes two hops.
 	}
-	at, _ := to.Addr().AddrPort().MarshalBinary() // This never fails.
-	head := binary.BigEndian.AppendUint32([]byte{callRelayed}, uint32(answerSize))
-	head = append(append(binary.BigEndian.AppendUint64(head, to.Generation()), byte(len(at))), at...)
-	result, err := c.call(ctx, via, append(head, body...), answerSize, false)
+	second := c.relay(ctx, a, random)
+	if second.isAnswer() {
+		cancel()
+	}
+	<-done
+	if first.isAnswer() {
+		return first
+	}
+	return second
+}
+
+// relay makes a call through a third member. It fails at once if via is zero.
+func (c *Endpoint) relay(ctx context.Context, a attempt, via swim.ID) outcome {
+	if via == (swim.ID{}) {
+		return outcome{err: errSilent}
+	}
+	at, _ := a.to.Addr().AddrPort().MarshalBinary() // This never fails.
+	head := binary.BigEndian.AppendUint32([]byte{callRelayed}, uint32(a.answerSize))
+	head = append(append(binary.BigEndian.AppendUint64(head, a.to.Generation()), byte(len(at))), at...)
+	result, err := c.call(ctx, via, append(head, a.body...), a.answerSize, false)
 	if err != nil {
-		return nil, via, errSilent // The error is about the relay, not about the target.
+		return outcome{err: errSilent} // The error is about the relay, not about the target.
 	}
-	answer, err = readResult(result)
-	return answer, via, err
+	answer, err := readResult(result)
+	return outcome{answer: answer, err: err, way: byRelay, via: via}
 }
 
 // Answer returns the result of another member's call. If the call is to be relayed, Answer waits

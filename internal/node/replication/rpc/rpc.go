@@ -43,8 +43,9 @@ type Config struct {
 	Datagram func(to swim.ID, body []byte) error
 	// Stream returns the result of [Endpoint.Answer] of a member.
 	Stream func(ctx context.Context, to swim.ID, call StreamCall) ([]byte, error)
-	// Relay returns a random active member other than this one and the target.
-	Relay func(target swim.ID) (swim.ID, bool)
+	// Relays returns two different active members other than this one and the target: the relay
+	// that the failure detector prefers, and a random one. Either is zero if there is none.
+	Relays func(target swim.ID) (preferred, random swim.ID)
 	// Handle answers the question of another member, or one that it has relayed.
 	Handle func(from swim.ID, question []byte) ([]byte, error)
 	// Go starts a goroutine.
@@ -163,15 +164,17 @@ type outcome struct {
 
 func (o outcome) isAnswer() bool { return o.err == nil || errors.Is(o.err, ErrOlder) }
 
-// tryWays tries the given routes in order. A relayed attempt goes through via, or through a random
-// member if via is zero.
+// tryWays tries the given routes in order. A relayed attempt goes through via, or looks for a relay
+// if via is zero.
 func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.ID) outcome {
 	var failed error
 	for _, w := range ways {
 		o := outcome{way: w}
 		switch {
+		case w == byRelay && via == (swim.ID{}):
+			o = c.findRelay(ctx, a)
 		case w == byRelay:
-			o.answer, o.via, o.err = c.relay(ctx, via, a.to, a.body, a.answerSize)
+			o = c.relay(ctx, a, via)
 		case errors.Is(failed, errUnknown):
 			continue
 		default:

@@ -19,8 +19,8 @@ import (
 
 const room, roundTrip = 1200, time.Second / 2
 
-// A network has three couriers, which answer with the question reversed. Number 0 calls 1, and 2
-// relays.
+// A network has four couriers, which answer with the question reversed. Number 0 calls 1, and 2
+// relays. Number 3 is the preferred relay in the tests that have one.
 type network struct {
 	noDatagrams, noStreams bool
 	isCut                  bool // between 0 and 1
@@ -29,7 +29,7 @@ type network struct {
 	loss                   int  // of 100 datagrams
 	work                   time.Duration
 
-	couriers [3]*Endpoint
+	couriers [4]*Endpoint
 	mu       sync.Mutex
 	random   *rand.Rand
 }
@@ -55,7 +55,7 @@ func (n *network) start(t *testing.T) *Endpoint {
 		n.couriers[i] = New(Config{
 			RoundTrips: trips, Budget: pace.NewBudget(trips),
 			Room: room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
-			Relay:    func(swim.ID) (swim.ID, bool) { return member(2), true },
+			Relays:   func(swim.ID) (preferred, random swim.ID) { return swim.ID{}, member(2) },
 			Handle:   func(_ swim.ID, question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
 			Datagram: func(to swim.ID, body []byte) error { n.send(t, i, numberOf(to), body); return nil },
 			Features: func(_ context.Context, of swim.ID) (feature.Set, error) {
