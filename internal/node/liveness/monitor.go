@@ -67,8 +67,7 @@ func NewMonitor(cfg Config) *Monitor {
 func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID]) {
 	target, isOpen := m.loop.Core().Probing()
 	if timer == swim.TimerProbe {
-		stats := m.loop.Core().Stats()
-		m.late.follow(stats.Probes, stats.ProbesAnswered)
+		m.late.follow(m.loop.Core().Stats())
 	}
 	if timer == swim.TimerIndirect && isOpen {
 		m.late.isLate = true
