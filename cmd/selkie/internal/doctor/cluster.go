@@ -38,13 +38,15 @@ func members(e *Evidence) (found []Finding) {
 			add(concern.SharedName, "several members have one name", byName[name])
 		}
 	}
-	var silent, others []string
+	var others []string
+	silent := make(map[concern.Kind][]string)
 	byProblem := make(map[string][]string)
 	own, _ := e.own()
 	for _, a := range e.Answers {
 		switch {
 		case a.Error != "":
-			silent = append(silent, a.Addr)
+			kind := whySilent(own, e.Answers, a.Addr)
+			silent[kind] = append(silent[kind], a.Addr)
 		case own.RTTs != nil && a.Digest != own.Digest:
 			others = append(others, a.Addr)
 		}
@@ -54,12 +56,30 @@ func members(e *Evidence) (found []Finding) {
 			}
 		}
 	}
-	add(concern.NoSurvey, "no answer to the survey", silent)
+	add(concern.BeyondCut, "reached by other members, but not by this agent", silent[concern.BeyondCut])
+	add(concern.NoSurvey, "no answer to the survey", silent[concern.NoSurvey])
+	add(concern.SurveyIgnored, "no answer to the survey, only to a ping", silent[concern.SurveyIgnored])
 	add(concern.ListsDiffer, "a different list of active members", others)
 	for _, kind := range slices.Sorted(maps.Keys(byProblem)) {
 		add(concern.OfProblem(kind).WithRemedy("run 'selkie doctor' or 'selkie info' there for the cause"), fmt.Sprintf("the problem %q", kind), byProblem[kind])
 	}
 	return access.OrFine(found, "%s alive", cli.CountOf(len(byState[selkie.Alive]), "member is", "members are"))
+}
+
+// whySilent judges a member that has not answered the survey by the pings of those that have.
+func whySilent(own Answer, all []Answer, addr string) concern.Kind {
+	reaches := func(from Answer) bool {
+		rtt, hasTried := from.RTTs[addr]
+		return hasTried && rtt >= 0
+	}
+	_, hasTried := own.RTTs[addr]
+	switch {
+	case reaches(own):
+		return concern.SurveyIgnored
+	case hasTried && slices.ContainsFunc(all, reaches):
+		return concern.BeyondCut
+	}
+	return concern.NoSurvey
 }
 
 // livingByName returns the addresses of the named members that have answered the survey. A member

@@ -166,3 +166,29 @@ func TestPauseIsAWarningThatExplainsASlowDiskButNotUnreadiness(t *testing.T) {
 	assert.Equal(t, "the setting is named", strings.Contains(found[1].Remedy, "--longest-pause"), true)
 	assert.Equal(t, "the disk is excused", strings.Contains(disk(e)[0].Remedy, "paused"), true)
 }
+
+func TestSilentMemberIsCalledOlderOnlyIfItAnswersOurPing(t *testing.T) {
+	for name, test := range map[string]struct {
+		rtts []int64 // These are the pings of the first members. The others have not tried.
+		want concern.Kind
+	}{
+		"we reach it":             {[]int64{100, -1, -1}, concern.SurveyIgnored},
+		"only another reaches it": {[]int64{-1, -1, 100}, concern.BeyondCut},
+		"nobody reaches it":       {[]int64{-1, -1, -1}, concern.NoSurvey},
+		"only we have tried":      {[]int64{-1}, concern.NoSurvey},
+		"nobody has tried":        {nil, concern.NoSurvey},
+	} {
+		e := healthy(t)
+		e.Answers[3] = Answer{MemberRef: e.Answers[3].MemberRef, Error: "no answer"}
+		for _, a := range e.Answers {
+			delete(a.RTTs, at(3))
+		}
+		for i, rtt := range test.rtts {
+			e.Answers[i].RTTs[at(3)] = rtt
+		}
+		found := members(e)
+		if len(found) != 1 || found[0].Remedy != test.want.Remedy {
+			t.Errorf("%s: the findings are %v", name, found)
+		}
+	}
+}
