@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -111,4 +113,32 @@ func TestExpiredRequestIsLostOnlyIfItsReaderWasSlow(t *testing.T) {
 			assert.Equal(t, "the problem with "+name, nodetest.ProblemOf(reader, selkie.ProblemLost) != "", c.lost > 0)
 		})
 	}
+}
+
+// Half of the members share a host that swaps, so they stop again and again while their ports
+// accept connections. The others must slow down, and not take them for a dead zone. Rule 3.10.
+func TestHalfOfAClusterThatKeepsPausingDoesNotFlap(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
+	const half, pauses, length = 3, 10, 6 * time.Second
+	verdicts := medianOfClusters(t, 2*half, func(t *testing.T, c cutCluster) int {
+		healthy, paused := c.nodes[:half], c.nodes[half:]
+		aboutHealthy := countEvents(t, selkie.EventDown, c.nodes, healthy)
+		aboutPaused := countEvents(t, selkie.EventDown, c.nodes, paused)
+		var pausing sync.WaitGroup
+		for _, n := range paused {
+			pausing.Go(func() {
+				for range pauses {
+					c.network.Host(n.Self().Addr()).Pause(length)
+					nodetest.Stall(n, length)
+					time.Sleep(100 * time.Millisecond)
+				}
+			})
+		}
+		pausing.Wait()
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "verdicts about healthy members", aboutHealthy(), 0)
+		return aboutPaused()
+	})
+	assert.AtMost(t, "verdicts about paused members", verdicts, pauses*half*half/8)
 }
