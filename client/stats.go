@@ -27,6 +27,7 @@ type Stats struct {
 	DialsRefused     uint64            `json:"dials_refused"`
 	DialsDropped     uint64            `json:"dials_dropped"`
 	Probes           uint64            `json:"probes"`
+	ProbesRelayed    uint64            `json:"probes_relayed"`
 	ProbesFailed     uint64            `json:"probes_failed"`
 	ProbesVoid       uint64            `json:"probes_void"`
 	Refutations      uint64            `json:"refutations"`

@@ -17,6 +17,7 @@ var (
 	metricTransitions    = desc("member_transitions_total", "Changes of the state of a member.", "from", "to")
 	metricHealth         = desc("health_score", "Health score of Lifeguard. 0 is good; above it, probes are slower.")
 	metricProbes         = desc("probes_total", "Finished probes.", "result")
+	metricProbesRelayed  = desc("probes_relayed_total", "Probes that were answered only through another member.")
 	metricSuspicions     = desc("suspicions_total", "Suspicions of members.")
 	metricRefutations    = desc("refutations_total", "Suspicions that this member refuted.")
 	metricMsgSent        = desc("messages_sent_total", "Sent packets of the protocol.", "type")

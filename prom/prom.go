@@ -81,6 +81,7 @@ func collectProtocol(p swim.Stats, count counting, gauge gauging) {
 	count(metricProbes, p.ProbesAnswered, "answered")
 	count(metricProbes, p.ProbesFailed, "failed")
 	count(metricProbes, p.ProbesVoid, "void")
+	count(metricProbesRelayed, p.ProbesRelayed)
 	count(metricRefutations, p.Refutations)
 	count(metricRenewals, p.Renewals)
 	for i := range p.Sent {

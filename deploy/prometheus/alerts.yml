@@ -113,6 +113,20 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.instance }} reaches a member by TCP only: a firewall blocks UDP'
+  - alert: SelkiePartialPartition
+    # Lost packets make relays answer too: at 10 % loss, a fifth of the probes if the member has only UDP. If it has TCP,
+    # that answers most of those probes, but none across a cut. The second part therefore finds much smaller cuts.
+    expr: >-
+      rate(selkie_probes_relayed_total[10m]) / sum without (result) (rate(selkie_probes_total[10m])) > 0.3
+      or (rate(selkie_probes_relayed_total[10m]) / sum without (result) (rate(selkie_probes_total[10m])) > 0.04
+      and rate(selkie_probes_relayed_total[10m]) > 2 * rate(selkie_stream_acks_total[10m])
+      and (selkie_stream_probes_total > 0 or selkie_connections > 0)
+      unless ignoring (kind) selkie_problems{kind="streams"} > 0)
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} reaches some members only through others'
+      description: "Requests between them time out. 'selkie reachability' shows the broken paths."
   - alert: SelkieSendErrors
     expr: rate(selkie_send_errors_total[5m]) > 1
     for: 5m

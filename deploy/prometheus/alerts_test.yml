@@ -285,3 +285,65 @@ tests:
       exp_annotations:
         summary: An agent of selkie reports an outage of its services
         description: "The headline of 'selkie top' says what is out."
+
+- name: one link of ten members is broken, or zones with only UDP are cut apart
+  interval: 1m
+  input_series:
+  - {series: 'selkie_probes_total{job="selkie", instance="default", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="default"}', values: 0+5x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="default"}', values: 0x40}
+  - {series: 'selkie_stream_probes_total{job="selkie", instance="default"}', values: 0+5x40}
+  - {series: 'selkie_problems{job="selkie", instance="default", kind="streams"}', values: 0x40}
+  - {series: 'selkie_probes_total{job="selkie", instance="tls", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="tls"}', values: 0+5x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="tls"}', values: 0x40}
+  - {series: 'selkie_connections{job="selkie", instance="tls"}', values: 8x40}
+  - {series: 'selkie_probes_total{job="selkie", instance="udp", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="udp"}', values: 0+63x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="udp"}', values: 0x40}
+  - {series: 'selkie_stream_probes_total{job="selkie", instance="udp"}', values: 0x40}
+  alert_rule_test:
+  - eval_time: 20m
+    alertname: SelkiePartialPartition
+    exp_alerts:
+    - exp_labels: {job: selkie, instance: default, severity: warning}
+      exp_annotations:
+        summary: default reaches some members only through others
+        description: "Requests between them time out. 'selkie reachability' shows the broken paths."
+    - exp_labels: {job: selkie, instance: tls, severity: warning}
+      exp_annotations:
+        summary: tls reaches some members only through others
+        description: "Requests between them time out. 'selkie reachability' shows the broken paths."
+    - exp_labels: {job: selkie, instance: udp, severity: warning}
+      exp_annotations:
+        summary: udp reaches some members only through others
+        description: "Requests between them time out. 'selkie reachability' shows the broken paths."
+
+- name: a tenth of the packets is lost, or a cut lasts four minutes
+  interval: 1m
+  input_series:
+  - {series: 'selkie_probes_total{job="selkie", instance="default", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="default"}', values: 0+9x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="default"}', values: 0+15x40}
+  - {series: 'selkie_stream_probes_total{job="selkie", instance="default"}', values: 0+20x40}
+  - {series: 'selkie_probes_total{job="selkie", instance="tls", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="tls"}', values: 0+3x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="tls"}', values: 0x40}
+  - {series: 'selkie_connections{job="selkie", instance="tls"}', values: 9x40}
+  - {series: 'selkie_probes_total{job="selkie", instance="udp", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="udp"}', values: 0+21x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="udp"}', values: 0x40}
+  - {series: 'selkie_stream_probes_total{job="selkie", instance="udp"}', values: 0x40}
+  - {series: 'selkie_probes_total{job="selkie", instance="blocked-tcp", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="blocked-tcp"}', values: 0+21x40}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="blocked-tcp"}', values: 0x40}
+  - {series: 'selkie_stream_probes_total{job="selkie", instance="blocked-tcp"}', values: 0+21x40}
+  - {series: 'selkie_problems{job="selkie", instance="blocked-tcp", kind="streams"}', values: 1x40}
+  - {series: 'selkie_probes_total{job="selkie", instance="brief", result="answered"}', values: 0+100x40}
+  - {series: 'selkie_probes_relayed_total{job="selkie", instance="brief"}', values: 0+90x4 360x35}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="brief"}', values: 0x40}
+  - {series: 'selkie_stream_probes_total{job="selkie", instance="brief"}', values: 0+90x4 360x35}
+  alert_rule_test:
+  - {eval_time: 12m, alertname: SelkiePartialPartition}
+  - {eval_time: 17m, alertname: SelkiePartialPartition}
+  - {eval_time: 40m, alertname: SelkiePartialPartition}

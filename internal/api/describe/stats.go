@@ -18,7 +18,7 @@ func Stats(s selkie.Stats) client.Stats {
 		MessagesLost: s.MessagesLost, LogLost: s.LogLost, Streams: s.Streams, StreamsRefused: s.StreamsRefused,
 		StreamProbes: s.StreamProbes, StreamAcks: s.StreamAcks, BadServices: s.BadServices,
 		Dials: s.Dials, DialsRefused: s.DialsRefused, DialsDropped: s.DialsDropped,
-		Probes: p.Probes, ProbesFailed: p.ProbesFailed, ProbesVoid: p.ProbesVoid,
+		Probes: p.Probes, ProbesRelayed: p.ProbesRelayed, ProbesFailed: p.ProbesFailed, ProbesVoid: p.ProbesVoid,
 		Refutations: p.Refutations, Renewals: p.Renewals, Conflicts: p.Conflicts,
 		UnconfirmedDowns: p.UnconfirmedVerdicts,
 		Pauses:           p.Pauses, Deaf: p.Deaf, Health: p.Health,

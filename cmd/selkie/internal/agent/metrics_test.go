@@ -54,7 +54,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	for _, want := range []string{
 		`selkie_members{state="alive"} 1`, `selkie_members{state="down"} 0`,
 		`selkie_member_transitions_total{from="suspect",to="down"} 0`, `selkie_health_score 0`,
-		`selkie_probes_total{result="answered"} 0`, `selkie_probes_total{result="failed"} 0`,
+		`selkie_probes_total{result="answered"} 0`, `selkie_probes_total{result="failed"} 0`, `selkie_probes_relayed_total 0`,
 		`selkie_suspicions_total 0`, `selkie_refutations_total 0`, `selkie_messages_sent_total{type="ping"} 0`,
 		`selkie_messages_received_total{type="ack"} 0`, `selkie_packets_sent_total 0`, `selkie_packets_received_total 0`,
 		`selkie_packets_dropped_total{reason="`, `selkie_packet_bytes_sent_total 0`, `selkie_packet_bytes_received_total 0`,
