@@ -59,7 +59,10 @@ type hunt struct {
 }
 
 // scenarioOf has the promises that only a scenario checks.
-var scenarioOf = map[string]string{"L20": "few-connections", "L21": "few-connections", "L22": "few-connections", "L23": "zone-outage"}
+var scenarioOf = map[string]string{
+	"L20": "few-connections", "L21": "few-connections", "L22": "few-connections",
+	"L23": "zone-outage", "L24": "partial-cuts",
+}
 
 // A mutantInfo is a planted bug with the results of its searches.
 type mutantInfo struct {

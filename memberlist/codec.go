@@ -116,7 +116,9 @@ func (c *codec) message(p *swim.Packet[identity], to *peer) *mlwire.Message {
 	}
 	m := c.self.ping(to.Name, c.pings.add(h, c.clock()))
 	if about := c.peers.byName[h.About.name]; h.Message == swim.MessagePingReq && about != nil {
-		m.Kind, m.Member, m.WantsNack = mlwire.IndirectPing, about.Member, to.target.understands >= versionNack
+		m.Kind = mlwire.IndirectPing
+		m.Member = about.Member
+		m.WantsNack = h.NackAfter > 0 && to.target.understands >= versionNack // A relayed notice wants none.
 	}
 	return m
 }

@@ -36,7 +36,7 @@ const relayNacks = 2
 // checkRelay checks the packets of a relay (S12). It pings only members that it knows:
 // three times if the requester wants a nack, else once. It forwards one ack for each
 // request. It sends a nack at the time that the requester asked for, and once more, or at
-// once if it holds the target down.
+// once if it holds the target down, or knows the refutation of a notice (rule 4.17).
 func (o *oracle) checkRelay(n *Node, h *swim.Header[ID]) {
 	in, s := &o.in, &n.seen
 	asked := &in.header
@@ -89,7 +89,9 @@ func (o *oracle) checkRelay(n *Node, h *swim.Header[ID]) {
 		switch {
 		case !o.honest:
 		case in.kind == inputPacket && in.relayPackets == 1 && asked.Message == swim.MessagePingReq && asked.Src == h.Dst && asked.About == about && asked.Number == h.Number:
-			if known, _ := n.core.Member(about.Node); known.ID != about || known.State != swim.Down {
+			known, _ := n.core.Member(about.Node)
+			isRefuted := asked.NackAfter == 0 && known.State == swim.Alive && known.Incarnation > 0
+			if known.ID != about || known.State != swim.Down && !isRefuted {
 				o.broken("S12", n, h.Dst.Node, "%v to %v at once, about %v", h, h.Dst, known)
 			}
 			return // a pending nack is still due

@@ -89,7 +89,7 @@ func Example() {
 	waiting := service{rule: majority, after: 20 * time.Second}
 	fmt.Println("the lowest of a majority, after 20s: two leaders for", waiting.twoLeaders())
 	// Output:
-	// the lowest leads:                    two leaders for 2m7s
+	// the lowest leads:                    two leaders for 2m13s
 	// the lowest of a majority leads:      two leaders for 2s
 	// the lowest of a majority, after 20s: two leaders for 0s
 }

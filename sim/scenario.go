@@ -28,7 +28,7 @@ func Scenarios() []Scenario {
 func scripts() []script {
 	return []script{
 		addressReuse, bitflip, deadTalk, fewConnections, isolatedObserver, longPartition, massRestart, mixedFleet, nonTransitive,
-		oldCluster, poisonRecord, rollingRestart, scaleCliff, syncStorm, tombstones, unnamedClusters, zoneOutage,
+		oldCluster, partialCuts, poisonRecord, rollingRestart, scaleCliff, syncStorm, tombstones, unnamedClusters, zoneOutage,
 	}
 }
 

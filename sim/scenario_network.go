@@ -33,7 +33,7 @@ var longPartition = script{
 // which once happened to half of a service.
 var nonTransitive = script{
 	name:    "non-transitive",
-	text:    "For ten minutes A and C reach each other only through B. No member is declared down by two others (L12). Then A is cut off for 43 seconds, and the cluster heals soon after (L7, L11).",
+	text:    "For ten minutes A and C reach each other only through B. No member is declared down (L12). Then A is cut off for 43 seconds, and the cluster heals soon after (L7, L11).",
 	profile: LAN,
 	steps: func(w *scenarioWorld) {
 		a, b, c := nodeRange(0, 4), nodeRange(4, 12), nodeRange(12, 16)
@@ -41,10 +41,7 @@ var nonTransitive = script{
 		heard := w.countNotifications(nil, nil)
 		cut := w.Partition(a, c)
 		w.Run(10 * time.Minute)
-		// Gossip can miss a member with a refutation. That member then holds the suspect
-		// down alone, until the two exchange a packet. So only downs with a confirmation
-		// count here.
-		w.check("L12", heard.shared == 0, "%d downs of members that relays could reach, the last: %s", heard.shared, heard.last)
+		w.check("L12", heard.downs == 0, "%d downs of members that relays could reach, the last: %s", heard.downs, heard.last)
 		cut.End()
 		w.mustAgree("L3", 2*time.Minute)
 

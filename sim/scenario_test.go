@@ -66,6 +66,9 @@ func TestScenariosCanFail(t *testing.T) {
 				w.After(10*year, func() { w.Node(3).Crash() })
 				w.After(11*year, func() { w.Node(3).Start(Boot{}) })
 			}},
+		{scenario: partialCuts, condition: "members follow the papers", invariant: "L24",
+			profile: func(c *swim.Config) { c.LongestPause = swim.Off },
+			spoil:   func(w *scenarioWorld) { w.Halt = func(Violation) bool { return true } }},
 		{scenario: poisonRecord, condition: "a member crashes", invariant: "L2",
 			spoil: func(w *scenarioWorld) { w.After(time.Minute, func() { w.Node(8).Crash() }) }},
 		{scenario: rollingRestart, condition: "a restart takes longer than the suspicion timeout", invariant: "L2",

@@ -58,7 +58,7 @@ type Config struct {
 	// zero, half the Period; from 100 µs to three quarters of the Period.
 	RoundTrip time.Duration
 	// IndirectProbes is how many members are asked then: SWIM's k. If zero, 3; at most 16;
-	// [Off] for none.
+	// [Off] for none. The member that [Core.PreferredRelay] names may be asked before them.
 	IndirectProbes int
 
 	// Gossip spreads updates beyond those that probes carry. Nothing is sent if there are no

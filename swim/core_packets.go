@@ -133,6 +133,7 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 	case MessagePing:
 		return c.sender.send(sender, Header[ID]{Dst: h.Src, Message: MessageAck, Number: h.Number}, room, withUpdates)
 	case MessageIndirectPing:
+		c.relayChoice.noteRelayed(r, h.About)
 		return c.sender.send(sender, Header[ID]{Dst: h.Src, Message: MessageIndirectAck, Number: h.Number, About: h.About}, room, withUpdates)
 	case MessageAck:
 		if c.self.phase == phaseLeaving {
@@ -144,6 +145,7 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 		c.sync.compareDigest(h.Src, h.Digest)
 		c.state.compare(sender, h.StateDigest)
 	case MessageForwardedAck:
+		c.notices.noteForwardedAck()
 		return c.detector.handleForwardedAck(h, r)
 	case MessageNack:
 		return c.detector.handleNack(h, r)
@@ -172,7 +174,11 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 	case MessageState:
 		return c.state.handle(sender, c.in.Payloads)
 	case MessageGossip, MessageBroadcast:
-		if c.self.owesHeader || r.isUnconfirmed() {
+		switch {
+		case c.self.hasRefuted && c.cfg.LongestPause != Off:
+			// The sender may be the only member that we reach. Rule 2.3.
+			_ = c.sender.send(sender, Header[ID]{Dst: h.Src, Message: MessageGossip}, room, headerOnly) // It counts its errors.
+		case c.self.owesHeader || r.isUnconfirmed():
 			c.notices.sendHeader(h.Src, size)
 		}
 	}

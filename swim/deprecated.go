@@ -71,6 +71,12 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.partners.health = &c.health
 	c.partners.suspicions = &c.suspicions
 	c.introductions.partners, c.detector.partners, c.gossip.partners, c.leaver.partners = &c.partners, &c.partners, &c.partners, &c.partners
+	c.relayChoice.env = &c.env
+	c.relayChoice.members = &c.members
+	c.relayChoice.health = &c.health
+	c.relayChoice.partners = &c.partners
+	c.notices.relayChoice = &c.relayChoice
+	c.detector.relayChoice = &c.relayChoice
 	c.sender.env = &c.env
 	c.sender.members = &c.members
 	c.sender.self = &c.self

@@ -276,7 +276,7 @@ func TestRoundSkipsAMemberThatWantsNoPayloads(t *testing.T) {
 	g.queue.receivePayload([]byte("x=1"), g.self.id)
 	rounds.schedule()
 	equal(t, "next round", g.timers.due(TimerGossip).Sub(g.now), g.cfg.Gossip.Every/earlyDivisor)
-	rounds.round()
+	rounds.round(0)
 	equal(t, "packets", len(g.out.Packets), 1)
 }
 

@@ -424,7 +424,7 @@ func TestNoticesSkipMembersThatNeedNone(t *testing.T) {
 	g.notices.alerts = []who{{"unknown", 1}, {"b", 1}, {"d", 1}}
 	g.notices.sendAlerts()
 	equal(t, "sent", g.sent(), "")
-	g.notices.alertUnconfirmed()
+	g.notices.alertUnconfirmed(0)
 	equal(t, "sent to unconfirmed members", g.sent(), "d gossip [d suspect 0]")
 	g.wait(time.Hour)
 	equal(t, "alerts while the network is good", g.notices.alertsUnconfirmed(), false)

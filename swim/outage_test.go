@@ -48,6 +48,16 @@ func TestTimelyNackLowersTheHealthScore(t *testing.T) {
 	}
 }
 
+// Rule 3.10.
+func TestNackDoesNotLowerTheHealthScoreIfTheTargetIsOnlyPaused(t *testing.T) {
+	c := newInZone(t, Config{StallLimit: Off})
+	relays := c.askRelays()
+	c.HandleDial(c.detector.probe.target, DialAccepted, c.out)
+	c.hear(relays[0], Header[who]{Message: MessageNack, Number: c.detector.number(), About: c.detector.probe.target})
+	c.nextEvent(TimerProbe, 0)
+	c.wantHealth("after two silent relays", 2)
+}
+
 // Rule 3.13.
 func TestSurvivorsAreTheFirstRelays(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -14,6 +14,7 @@ type rig struct {
 	*merger[who, string] // and the parts that it calls
 	introductions        *introductions[who, string]
 	partners             *partners[who, string]
+	relayChoice          *relayChoice[who, string]
 
 	t   testing.TB
 	out *Outbox[who]
@@ -32,7 +33,9 @@ func newRig(t testing.TB, known ...string) *rig {
 	g.contacts = &contacts[who, string]{env: e, members: m, self: g.self}
 	g.partners = &partners[who, string]{env: e, members: m, health: g.health, suspicions: g.suspicions}
 	g.sender = &sender[who, string]{env: e, members: m, self: g.self, suspicions: g.suspicions, queue: g.queue, contacts: g.contacts}
-	g.notices = &notices[who, string]{env: e, members: m, health: g.health, self: g.self, suspicions: g.suspicions, contacts: g.contacts, sender: g.sender}
+	g.relayChoice = &relayChoice[who, string]{env: e, members: m, health: g.health, partners: g.partners}
+	g.notices = &notices[who, string]{env: e, members: m, health: g.health, self: g.self, suspicions: g.suspicions, contacts: g.contacts, sender: g.sender,
+		relayChoice: g.relayChoice}
 	g.join = &joiner[who, string]{env: e, members: m, health: g.health, self: g.self, contacts: g.contacts, sender: g.sender}
 	g.sync = &syncer[who, string]{env: e, members: m, self: g.self, sender: g.sender, join: g.join}
 	g.introductions = &introductions[who, string]{env: e, members: m, health: g.health, self: g.self, suspicions: g.suspicions,
@@ -56,7 +59,7 @@ func (g *rig) newRelays() *relays[who, string] {
 
 func (g *rig) newDetector() *detector[who, string] {
 	return &detector[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, suspicions: g.suspicions,
-		partners: g.partners, sender: g.sender, join: g.join, merger: g.merger, introductions: g.introductions}
+		partners: g.partners, relayChoice: g.relayChoice, sender: g.sender, join: g.join, merger: g.merger, introductions: g.introductions}
 }
 
 // merge merges records, which are written as in transcripts: "b suspect 0 by c, d2 alive 1".

@@ -235,7 +235,7 @@ func TestRefutationIsGossipedAtMostOncePerInterval(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	c.want("one gossip for three refutations", "", "-> c gossip")
+	c.want("an answer to each suspicion, and one gossip for all", "", slices.Repeat([]string{"-> c gossip"}, 3+1)...)
 	if c.Self().Incarnation != 3 || c.Stats().Backlog != 0 {
 		t.Errorf("we are %v, %d in the backlog", c.Self(), c.Stats().Backlog)
 	}

@@ -41,6 +41,7 @@ type Core interface {
 	NoteOlder(id swim.ID)
 	NumActive() int
 	Older() (id swim.ID, ok bool)
+	PreferredRelay() (relay swim.ID, ok bool)
 	Probing() (target swim.ID, isUnanswered bool)
 	Reading() bool
 	SendState(to swim.ID, item []byte, rt swim.Runtime[swim.ID]) error

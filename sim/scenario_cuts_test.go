@@ -1,0 +1,30 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// BenchmarkFirstSecondsOfACut counts the cuts that cause a verdict while members look for a bridge.
+// Each iteration has another seed.
+func BenchmarkFirstSecondsOfACut(b *testing.B) {
+	for _, size := range []int{safeFromTheStart, 24} {
+		for _, shape := range cutShapes {
+			b.Run(fmt.Sprint(size, "/", shape.name), func(b *testing.B) {
+				harmful := 0
+				for seed := 0; b.Loop(); seed++ {
+					w := &scenarioWorld{World: New(uint64(seed), LAN)}
+					w.Watch = false
+					w.form(size)
+					w.Run(time.Duration(2*size) * time.Second)
+					heard := w.countNotifications(nil, nil)
+					w.cutLinks(shape, seed)
+					w.Run(searchTime)
+					harmful += min(heard.downs, 1)
+				}
+				b.ReportMetric(float64(harmful), "cuts-with-a-verdict")
+			})
+		}
+	}
+}
