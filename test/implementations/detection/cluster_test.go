@@ -20,6 +20,7 @@ type cluster struct {
 
 	mu       sync.Mutex
 	declared map[verdict]time.Time // the first time of each verdict
+	verdicts int                   // the number of verdicts, including repeated ones
 }
 
 // A verdict says that one member has declared another down.
@@ -63,9 +64,16 @@ func (c *cluster) within(d time.Duration) time.Duration {
 func (c *cluster) record(v verdict) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.verdicts++
 	if c.declared[v].IsZero() {
 		c.declared[v] = time.Now()
 	}
+}
+
+func (c *cluster) countVerdicts() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.verdicts
 }
 
 // timesOf returns how long after an instant each of the matching verdicts was first reached.

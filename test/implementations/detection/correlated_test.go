@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-var full = flag.Bool("full", false, "measure all rows of TestFigureOfCorrelatedFailures")
+var full = flag.Bool("full", false, "measure all rows of the tables of correlated and partial failures")
 
 // An outage is the loss of some machines of a cluster at the same instant.
 type outage struct{ dead, size int }
