@@ -1,0 +1,134 @@
+// These tests give selkie.mjs the answers that are hard to get from a real agent at the right
+// moment. The tests with real agents are in test/recipes.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import http from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Agent, lead, TooLargeError, watchMap } from './selkie.mjs';
+
+/** @import { TestContext } from 'node:test' */
+/** @import { Lease } from './selkie.mjs' */
+
+const GRANT = { token: 7, valid_seconds: 16 };
+const LIMIT = { timeout: 60_000 };
+
+/**
+ * Starts a fake agent. The handler also gets the number of the request, counted from 1.
+ *
+ * @param {TestContext} t
+ * @param {(response: http.ServerResponse, count: number) => void | Promise<void>} handle
+ * @param {number} [silenceMs]
+ * @returns {Promise<Agent>}
+ */
+async function fakeAgent(t, handle, silenceMs) {
+  const directory = await mkdtemp(join(tmpdir(), 'selkie'));
+  const socket = join(directory, 'socket');
+  let count = 0;
+  const server = http.createServer((_, response) => {
+    count += 1;
+    handle(response, count);
+  });
+  server.listen(socket);
+  await once(server, 'listening');
+  t.after(async () => {
+    server.close();
+    server.closeAllConnections();
+    await rm(directory, { recursive: true, force: true });
+  });
+  return new Agent(socket, { silenceMs, onError: (error) => t.diagnostic(String(error)) });
+}
+
+for (const { reason, status, answer } of [
+  { reason: 'another fencing token', status: 200, answer: { ...GRANT, token: 8 } },
+  { reason: 'a failover', status: 200, answer: { ...GRANT, give_way: true, failure: 'web' } },
+  { reason: 'another holder', status: 409, answer: {} },
+  { reason: 'an eviction', status: 410, answer: {} },
+]) {
+  test(`the work and the renewals stop after ${reason}`, LIMIT, async (t) => {
+    const shutdown = new AbortController();
+    /** @type {(string | undefined)[]} */
+    const methods = [];
+    const agent = await fakeAgent(t, (response, count) => {
+      methods.push(response.req.method);
+      response.statusCode = count === 3 ? status : 200;
+      response.end(JSON.stringify(count === 3 ? answer : GRANT));
+      if (count === 4) {
+        shutdown.abort();
+      }
+    });
+    /** @param {Lease} lease */
+    const work = (lease) => delay(30_000, undefined, { signal: lease.lost });
+    await lead(agent, { name: 'job' }, work, shutdown.signal);
+    assert.deepEqual(methods, ['POST', 'POST', 'POST', 'DELETE']);
+  });
+}
+
+test('work that throws releases the lease, but only after the last renewal', LIMIT, async (t) => {
+  const renewal = new EventTarget();
+  /** @type {(string | undefined)[]} */
+  const answered = [];
+  const agent = await fakeAgent(t, async (response, count) => {
+    if (count === 3) {
+      renewal.dispatchEvent(new Event('arrived'));
+      await delay(200);
+    }
+    answered.push(response.req.method);
+    response.end(JSON.stringify(GRANT));
+  });
+  const work = async () => {
+    await once(renewal, 'arrived');
+    throw new RangeError();
+  };
+  await assert.rejects(lead(agent, { name: 'job' }, work, t.signal), RangeError);
+  assert.deepEqual(answered, ['POST', 'POST', 'POST', 'DELETE']);
+});
+
+test('a map outlasts a stream that falls silent within a line, and a 503', LIMIT, async (t) => {
+  /** @type {Parameters<typeof fakeAgent>[1]} */
+  const handle = (response, count) => {
+    if (count === 2) {
+      response.statusCode = 503;
+      response.end('{}');
+    } else {
+      response.write(`\n{"snapshot":true,"entries":[{"key":"${count}"}]}\n{"snap`);
+    }
+  };
+  const agent = await fakeAgent(t, handle, 100);
+  const copies = [];
+  for await (const copy of watchMap(agent, 'settings', t.signal)) {
+    copies.push([...copy.keys()]);
+    if (copies.length === 2) {
+      break;
+    }
+  }
+  assert.deepEqual(copies, [['1'], ['3']]);
+});
+
+test('a name stays one segment, and an invalid request is not repeated', LIMIT, async (t) => {
+  /** @type {(string | undefined)[]} */
+  const paths = [];
+  const agent = await fakeAgent(t, (response) => {
+    paths.push(response.req.url);
+    response.statusCode = 400;
+    response.end('{}');
+  });
+  for (const name of ['..', 'a/b?c#']) {
+    await assert.rejects(watchMap(agent, name, t.signal).next(), { status: 400 });
+  }
+  assert.deepEqual(paths, [
+    '/api/v1/maps/%2E%2E?watch=batches',
+    '/api/v1/maps/a%2Fb%3Fc%23?watch=batches',
+  ]);
+});
+
+test('a line beyond the limit is not fetched again', LIMIT, async (t) => {
+  const agent = await fakeAgent(t, (response) => {
+    response.write(Buffer.alloc(257 * 1024 * 1024));
+  });
+  await assert.rejects(watchMap(agent, 'settings', t.signal).next(), TooLargeError);
+});
