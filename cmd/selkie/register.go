@@ -25,9 +25,10 @@ func (a *app) registerCommand() *cobra.Command {
 		SuggestFor: []string{"renew", "heartbeat"},
 		Short:      "Register or renew an instance of a service",
 		Long: `Register an instance of a service at an agent, or renew it. A service can have several
-instances on one machine, each with its own address. Run the command again within the TTL,
-or the instance stops being usable. Labels precede the name, each with a dot, and replace
-those of the previous call. If it succeeds, it prints nothing but warnings.`,
+instances on one machine, each with its own address. Run the command again every second,
+because an agent that restarts can lose the instance. Without a renewal within the TTL, the
+instance stops being usable. Labels precede the name, each with a dot, and replace those of
+the previous call. If it succeeds, it prints nothing but warnings.`,
 		Example: "  selkie register blue.v2.web=8081 --ttl 30s\n  selkie register web=8081 --failure 'warming up'",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -87,6 +87,27 @@ func TestReferenceHasTheFieldsOfEachType(t *testing.T) {
 	}
 }
 
+func TestReferenceHasTheFieldsOfCauses(t *testing.T) {
+	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+		left := selkie.Cause{State: selkie.Left}
+		down := selkie.Cause{State: selkie.Down, Accuser: n.Self().ID, LastHeard: time.Now()}
+		assert.Equal(t, "the fields", documentedFields(t, "Cause"), fieldsOf(t, left, down))
+	})
+}
+
+func TestReferenceHasTheFieldsOfSelf(t *testing.T) {
+	// The last sample decides the types, and has what samplesOf cannot fill.
+	samples := append(samplesOf[client.Self](), client.Self{
+		Member:            selkie.Member{Cause: new(selkie.Cause)},
+		Members:           map[string]int{},
+		Problems:          []client.Problem{},
+		CertificateExpiry: time.Now(),
+	})
+	documented := documentedFields(t, "Member")
+	maps.Copy(documented, documentedFields(t, "Self"))
+	assert.Equal(t, "the fields", documented, fieldsOf(t, samples...))
+}
+
 func TestReferenceHasTheFieldsOfEvents(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		s := New(n, Config{})
