@@ -134,6 +134,7 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.relays.members = &c.members
 	c.relays.health = &c.health
 	c.relays.self = &c.self
+	c.relays.suspicions = &c.suspicions
 	c.relays.sender = &c.sender
 	c.relays.merger = &c.merger
 	c.relays.introductions = &c.introductions

@@ -14,6 +14,11 @@ func isRelayedNotice[ID comparable](p *Packet[ID]) bool {
 	return p.Updates[0].ID == h.About && p.Updates[0].State == Suspect
 }
 
+// hadFinalNotice reports whether a member is a suspect to which we have sent the final notice.
+func (t *suspicions[ID, Addr]) hadFinalNotice(r *record[ID]) bool {
+	return r.state == Suspect && t.at(r.suspicion).noticeSent != 0
+}
+
 // relayNotice tells a suspect of the suspicion through a relay. number is that of a probe that is
 // over, so that the answer settles none.
 func (n *notices[ID, Addr]) relayNotice(suspect, number uint32) {

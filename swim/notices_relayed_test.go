@@ -52,6 +52,14 @@ func TestRelayPassesANoticeOnUnlessItKnowsBetter(t *testing.T) {
 	c.want("a suspect", "", "-> e indirect-ping #7 b [e suspect 0 by b]")
 	notify("invented")
 	equal(t, "the packets for an unverified suspect", len(c.sends()), 0)
+
+	for !c.suspicions.hadFinalNotice(c.recordOf("e")) {
+		c.hear("c", gossip)
+		c.run(100 * time.Millisecond)
+	}
+	c.out.Reset()
+	notify("e")
+	c.wantQuiet("a suspect that has not answered the relay's own notice")
 }
 
 // Rules 3.11 and 4.17.
