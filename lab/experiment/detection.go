@@ -342,6 +342,8 @@ func (v failureRun) most() (median, worst float64) {
 }
 
 // held returns the limits of the setup that misses its goals, and zeros for the others.
+//
+// TODO: These limits come from one run, and lie within its noise. Derive them from many runs.
 func (v failureRun) held() (median, worst float64) {
 	if v.how == machineGone && v.nodes == 1000 && v.pause == 2*time.Second {
 		return 3.203, 4.57
