@@ -39,8 +39,8 @@ export class TooLargeError extends Error {}
  * @property {string} [caFile] The CA of an https:// URL, in place of those that Node.js trusts.
  * @property {number} [silenceMs] How long a stream may be silent, 45 seconds by default. The agent
  *   sends a line at least every 30 seconds.
- * @property {(error: unknown) => void} [onError] Receives failures that a loop outlasts, at most
- *   one in five seconds. By default they go to the standard error.
+ * @property {(error: unknown, route: string) => void} [onError] Receives failures that a loop
+ *   outlasts, at most one in five seconds for each route. By default they go to the standard error.
  */
 
 /** An Agent sends requests to one selkie agent, which need not be running yet. */
@@ -48,7 +48,8 @@ export class Agent {
   #origin;
   #socketPath;
   #options;
-  #reportedAt = -Infinity;
+  /** @type {Set<string>} */
+  #recentlyReported = new Set();
 
   /**
    * @param {string} address The path of the agent's socket, or its unix, http or https URL.
@@ -56,6 +57,9 @@ export class Agent {
    */
   constructor(address, options = {}) {
     const isTCP = /^https?:\/\//.test(address);
+    if (/^([^/]*:)?\d+$/.test(address)) {
+      throw new TypeError(`${address} is not a URL such as http://127.0.0.1:7947`);
+    }
     if (isTCP && !options.tokenFile) {
       throw new TypeError(`${address} needs a token file`);
     }
@@ -99,7 +103,7 @@ export class Agent {
         yield* this.#stream(route, signal);
       } catch (error) {
         if (!signal.aborted) {
-          this.tolerate(error);
+          this.tolerate(error, route);
         }
       }
       await pause(RETRY_MS, signal);
@@ -110,20 +114,22 @@ export class Agent {
    * Reports a failure that may pass, and throws one that every further attempt would repeat.
    *
    * @param {unknown} error
+   * @param {string} route
    * @returns {void}
    */
-  tolerate(error) {
+  tolerate(error, route) {
     if (hasStatus(error, 400, 413) || error instanceof TooLargeError) {
       throw error;
     }
-    if (performance.now() - this.#reportedAt < REPORT_INTERVAL_MS) {
+    if (this.#recentlyReported.has(route)) {
       return;
     }
-    this.#reportedAt = performance.now();
+    this.#recentlyReported.add(route);
+    setTimeout(() => this.#recentlyReported.delete(route), REPORT_INTERVAL_MS).unref();
     if (this.#options.onError) {
-      this.#options.onError(error);
+      this.#options.onError(error, route);
     } else {
-      console.error(`selkie: ${error}`);
+      console.error(`selkie: ${route}: ${error}`);
     }
   }
 
@@ -326,7 +332,7 @@ export function workerFor(key, endpoints) {
 /**
  * Contends for a lease until the signal aborts, and runs the work each time it gets the lease. It
  * releases the lease when the work has ended. If the work throws, so does this function, unless the
- * error is the abort of one of the lease's own signals.
+ * error is the abort of that signal or of one of the lease's own.
  *
  * @param {Agent} agent
  * @param {LeaseOptions} options
@@ -363,7 +369,7 @@ async function hold(claim, grant, work, signal) {
   const tenure = new Tenure(grant);
   const askToFinish = () => tenure.askToFinish();
   signal.addEventListener('abort', askToFinish);
-  const results = await Promise.allSettled([claim.keepRenewing(tenure), tenure.run(work)]);
+  const results = await Promise.allSettled([claim.keepRenewing(tenure), tenure.run(work, signal)]);
   signal.removeEventListener('abort', askToFinish);
   for (const result of results) {
     if (result.status === 'rejected') {
@@ -414,7 +420,7 @@ class Claim {
           break;
         }
         if (!hasStatus(error, 409)) {
-          this.#agent.tolerate(error);
+          this.#agent.tolerate(error, this.#route);
         }
       }
       await pause(RETRY_MS, signal);
@@ -439,7 +445,7 @@ class Claim {
           if (hasStatus(error, 409, 410)) {
             return;
           }
-          this.#agent.tolerate(error);
+          this.#agent.tolerate(error, this.#route);
         }
         await tenure.awaitNextRenewal();
       }
@@ -491,15 +497,16 @@ class Tenure {
    * Runs the work, and then ends the tenure.
    *
    * @param {(lease: Lease) => Promise<void>} work
+   * @param {AbortSignal} shutdown
    * @returns {Promise<void>}
    */
-  async run(work) {
+  async run(work, shutdown) {
     const lost = this.#lost.signal;
     const finish = this.#finish.signal;
     try {
       await work({ token: this.#grant.token, isValid: () => this.isValid(), lost, finish });
     } catch (error) {
-      if (!isAbortOf(lost, error) && !isAbortOf(finish, error)) {
+      if (![lost, finish, shutdown].some((signal) => isAbortOf(signal, error))) {
         throw error;
       }
     } finally {
@@ -558,6 +565,9 @@ class Tenure {
  * @returns {string}
  */
 export function escapeName(name) {
+  if (typeof name !== 'string' || name === '') {
+    throw new TypeError('a name must be a string that is not empty');
+  }
   return encodeURIComponent(name).replaceAll('.', '%2E');
 }
 
@@ -574,7 +584,7 @@ async function tryCall(agent, method, route, fields) {
   try {
     return await agent.call(method, route, fields);
   } catch (error) {
-    agent.tolerate(error);
+    agent.tolerate(error, route);
     return undefined;
   }
 }

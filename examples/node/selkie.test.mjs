@@ -132,3 +132,33 @@ test('a line beyond the limit is not fetched again', LIMIT, async (t) => {
   });
   await assert.rejects(watchMap(agent, 'settings', t.signal).next(), TooLargeError);
 });
+
+test('work that the shutdown aborts ends without an error', LIMIT, async (t) => {
+  const shutdown = new AbortController();
+  const agent = await fakeAgent(t, (response) => {
+    response.end(JSON.stringify(GRANT));
+  });
+  const work = async () => {
+    shutdown.abort();
+    await delay(30_000, undefined, { signal: shutdown.signal });
+  };
+  await assert.doesNotReject(lead(agent, { name: 'job' }, work, shutdown.signal));
+});
+
+test('a missing name and an address without a scheme are refused', LIMIT, async (t) => {
+  const work = () => delay(0);
+  // @ts-expect-error The options lack the name.
+  await assert.rejects(lead(new Agent('socket'), {}, work, t.signal), TypeError);
+  assert.throws(() => new Agent('127.0.0.1:7947'), TypeError);
+  assert.throws(() => new Agent('7947'), TypeError);
+});
+
+test('the failures of one route hide none of another', () => {
+  /** @type {string[]} */
+  const routes = [];
+  const agent = new Agent('socket', { onError: (_, route) => routes.push(route) });
+  for (const route of ['register', 'register', 'maps/settings']) {
+    agent.tolerate(new Error('failed'), route);
+  }
+  assert.deepEqual(routes, ['register', 'maps/settings']);
+});
