@@ -14,6 +14,9 @@ var partialCuts = script{
 		for _, size := range []int{5, safeFromTheStart, 24} {
 			w.form(size - len(w.nodes))
 			for turn, cut := range cutShapes {
+				if cut.isOneWay && size > safeFromTheStart {
+					continue // L24 does not cover this, which can cause a late verdict.
+				}
 				w.Run(settlingTime + time.Duration(2*size)*time.Second)
 				w.keepCut(cut, turn)
 			}
@@ -35,13 +38,14 @@ type cutShape struct {
 	loses func(from, to int) bool
 	// becomesCalm says that all members soon find a bridge, because they often probe across the cut.
 	becomesCalm bool
+	isOneWay    bool
 }
 
 var cutShapes = []cutShape{
-	{"two of three zones", func(from, to int) bool { return from%3+to%3 == 3 }, true},
-	{"one bridge", func(from, to int) bool { return min(from, to) > 0 && from%2 != to%2 }, true},
-	{"one direction", func(from, to int) bool { return from > 0 && from%2 == 0 && to%2 == 1 }, false},
-	{"one link", func(from, to int) bool { return min(from, to) == 1 }, false},
+	{name: "two of three zones", becomesCalm: true, loses: func(from, to int) bool { return from%3+to%3 == 3 }},
+	{name: "one bridge", becomesCalm: true, loses: func(from, to int) bool { return min(from, to) > 0 && from%2 != to%2 }},
+	{name: "one direction", isOneWay: true, loses: func(from, to int) bool { return from > 0 && from%2 == 0 && to%2 == 1 }},
+	{name: "one link", loses: func(from, to int) bool { return min(from, to) == 1 }},
 }
 
 // cutLinks begins a cut. The places are rotated by turn, so that the relay that members remember

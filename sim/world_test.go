@@ -20,7 +20,7 @@ func TestNodesFindEachOther(t *testing.T) {
 
 // The same seed gives the same run, with any number of CPUs and on 32-bit machines.
 func TestSameSeedSameRun(t *testing.T) {
-	const written = 0xb3e049d0ca6967c9
+	const written = 0x6f4fb7be085df1bd
 	run := func() uint64 { return eventful(7, LAN, 9, nil).Hash() }
 	first := run()
 	if first != written {

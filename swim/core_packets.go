@@ -133,7 +133,7 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 	case MessagePing:
 		return c.sender.send(sender, Header[ID]{Dst: h.Src, Message: MessageAck, Number: h.Number}, room, withUpdates)
 	case MessageIndirectPing:
-		c.relayChoice.noteRelayed(r, h.About)
+		c.relayChoice.noteRelayed(r, h)
 		return c.sender.send(sender, Header[ID]{Dst: h.Src, Message: MessageIndirectAck, Number: h.Number, About: h.About}, room, withUpdates)
 	case MessageAck:
 		if c.self.phase == phaseLeaving {

@@ -25,30 +25,40 @@ type relayChoice[ID Identity[ID, Addr], Addr comparable] struct {
 
 	preferred    ID
 	hasPreferred bool
+	isProven     bool // It has forwarded an ack to us, and no probe has failed since.
 	isSlow       bool // The latest relayed ack took longer than a head start.
 }
 
 // prefer remembers a relay that has helped.
-func (c *relayChoice[ID, Addr]) prefer(relay *record[ID]) {
+func (c *relayChoice[ID, Addr]) prefer(relay *record[ID], isProven bool) {
 	if relay.isReached() {
 		c.preferred = relay.id
 		c.hasPreferred = true
+		c.isProven = isProven
 	}
 }
 
 // noteAck takes the relay whose ack has settled our probe.
 func (c *relayChoice[ID, Addr]) noteAck(relay *record[ID], isSlow bool) {
-	c.prefer(relay)
+	c.prefer(relay, true)
 	c.isSlow = isSlow
 }
 
-// noteRelayed takes a relay that has passed on a packet of a peer, outside our own probe. That was
-// of no help if we have just heard the peer directly.
-func (c *relayChoice[ID, Addr]) noteRelayed(relay *record[ID], from ID) {
-	if slot, known := c.members.findID(from); known && !c.health.isSurvivor(slot) {
-		c.prefer(relay)
+// noteRelayed takes a relay that has passed on a ping or an ack of a peer, outside our own probe.
+// That was of no help if we have just heard the peer directly. A ping does not show that our own
+// packets reach the relay, so it does not displace one that is proven.
+func (c *relayChoice[ID, Addr]) noteRelayed(relay *record[ID], h *Header[ID]) {
+	isAck := h.Message == MessageForwardedAck
+	if c.isProven && !isAck {
+		return
+	}
+	if slot, known := c.members.findID(h.About); known && !c.health.isSurvivor(slot) {
+		c.prefer(relay, isAck)
 	}
 }
+
+// noteFailedProbe notes that no relay has helped.
+func (c *relayChoice[ID, Addr]) noteFailedProbe() { c.isProven = false }
 
 // preferredFor returns the preferred relay, if it may be asked about a target.
 func (c *relayChoice[ID, Addr]) preferredFor(target uint32) (slot uint32, found bool) {

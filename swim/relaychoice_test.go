@@ -138,3 +138,22 @@ func TestRelayIsPreferredIfItCarriesAPacketOfAnUnheardPeer(t *testing.T) {
 		equal(t, "while the relay is a suspect", c.preferredRelay(), "")
 	}
 }
+
+// Rule 3.14. In a cut of one direction, pings come from relays that we do not reach.
+func TestPingDisplacesAProvenRelayOnlyAfterAFailedProbe(t *testing.T) {
+	c := newInZone(t, Config{})
+	requests := c.probeLate()
+	c.forwardAck(requests[0])
+	other := requests[1].Dst.name
+	ping := Header[who]{Message: MessageIndirectPing, About: requests[0].About}
+	c.hear(other, ping)
+	equal(t, "the relay after a ping", c.preferredRelay(), requests[0].Dst.name)
+
+	for c.probeLate()[0].About.name == other {
+		c.detector.voidProbe()
+	}
+	c.run(time.Second / 2)
+	equal(t, "the failed probes", c.Stats().ProbesFailed, 1)
+	c.hear(other, ping)
+	equal(t, "the relay after a failed probe and a ping", c.preferredRelay(), other)
+}
