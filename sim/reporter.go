@@ -34,6 +34,7 @@ type nodeHistory struct {
 	ties    bool   // its identity ties with the latest earlier one
 	probing rounds
 
+	hadNoRecords  bool // The process started without a saved state.
 	lostOwnRecord bool // The process started from a saved state that had lost its own record.
 
 	leftCalm swim.Instant // when it left a calm cluster, if it did
@@ -66,6 +67,7 @@ func (c *reporter) began(n *Node, b Boot) {
 	c.endNews(n, NewsCrash, NewsLeave, NewsStart, NewsMetadata)
 	*c.of(n) = nodeHistory{open: c.of(n).open, started: c.w.now, ended: c.of(n).ended, newest: c.of(n).newest, life: self.ID.Life, raised: c.w.now}
 	c.of(n).noteLife(self.ID.Life)
+	c.of(n).hadNoRecords = len(b.Known) == 0
 	c.of(n).lostOwnRecord = b.lostOwnRecord
 	c.begin(n, NewsStart, pendingNews{life: self.ID.Life}, func(*Node) bool { return true })
 }
