@@ -119,7 +119,7 @@ func ExampleNode_MovedTo() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		cfg := selkie.Config{Name: name, Transport: conn, Seeds: []string{"10.0.0.1:7946"}}
+		cfg := selkie.Config{Name: name, Transport: conn, Seeds: []string{"10.0.1.1:7946"}}
 		cfg.Protocol.Period = 50 * time.Millisecond // so that the crash is noticed soon
 		node, err := selkie.Start(ctx, cfg)
 		if err != nil {
@@ -127,7 +127,7 @@ func ExampleNode_MovedTo() {
 		}
 		return node
 	}
-	db, observer := launch("db", "10.0.0.1:7946"), launch("observer", "10.0.0.2:7946")
+	db, observer := launch("db", "10.0.1.1:7946"), launch("observer", "10.0.1.2:7946")
 	defer observer.Close()
 	if err := observer.WaitReady(ctx); err != nil {
 		log.Fatal(err)
@@ -141,9 +141,9 @@ func ExampleNode_MovedTo() {
 			break
 		}
 	}
-	db = launch("db", "10.0.0.3:7946")
+	db = launch("db", "10.0.1.3:7946")
 	defer db.Close()
-	if err := db.Join(ctx, "10.0.0.2:7946"); err != nil {
+	if err := db.Join(ctx, "10.0.1.2:7946"); err != nil {
 		log.Fatal(err)
 	}
 	for range observer.Watch(ctx) {
@@ -153,7 +153,7 @@ func ExampleNode_MovedTo() {
 		}
 	}
 	// Output:
-	// db has moved from 10.0.0.1:7946 to 10.0.0.3:7946
+	// db has moved from 10.0.1.1:7946 to 10.0.1.3:7946
 }
 
 // All members share a map. A member that joins later gets its entries first, and then each change.
