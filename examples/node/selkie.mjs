@@ -56,6 +56,10 @@ export class Agent {
    * @param {AgentOptions} [options]
    */
   constructor(address, options = {}) {
+    // With an empty socket path, Node.js would send the request and its token over the network.
+    if (!address || address === 'unix://') {
+      throw new TypeError('the address of the agent is missing');
+    }
     const isTCP = /^https?:\/\//.test(address);
     if (/^([^/]*:)?\d+$/.test(address)) {
       throw new TypeError(`${address} is not a URL such as http://127.0.0.1:7947`);

@@ -151,6 +151,8 @@ test('a missing name and an address without a scheme are refused', LIMIT, async 
   await assert.rejects(lead(new Agent('socket'), {}, work, t.signal), TypeError);
   assert.throws(() => new Agent('127.0.0.1:7947'), TypeError);
   assert.throws(() => new Agent('7947'), TypeError);
+  assert.throws(() => new Agent(''), TypeError);
+  assert.throws(() => new Agent('unix://'), TypeError);
 });
 
 test('the failures of one route hide none of another', () => {
