@@ -77,10 +77,10 @@ wine:
 arm64:
 	.ci/arm64
 
-# Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger.
+# Simulate fresh seeds for an hour, or HOURS.
 soak:
 	go build -o bin/lab ./lab
-	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
+	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage
 
 .PHONY: seeds
 seeds: first = $(or $(SEED),$(shell date +%s))

@@ -17,7 +17,6 @@ import (
 
 func (a *app) swarmCommand() *cobra.Command {
 	s := swarm{}
-	var ledger string
 	c := &cobra.Command{
 		Use:   "swarm",
 		Short: "Run many random clusters, and look for broken promises",
@@ -28,7 +27,7 @@ Without --first, each swarm begins with new seeds. For each seed that breaks a p
 standard error has the command that runs it again, and the exit code is 1. A run that
 tested nothing counts as invalid.`,
 		Example: `  lab swarm --seeds 1000 --nodes 32 --least 1m --most 6m
-  lab swarm --for 1h -o json --ledger sim/ledger.jsonl`,
+  lab swarm --for 1h -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("first") {
@@ -37,7 +36,7 @@ tested nothing counts as invalid.`,
 			if err := s.check(c.Flags().Changed("seeds"), c.Flags().Changed("for")); err != nil {
 				return err
 			}
-			return a.swarm(c.Context(), &s, ledger)
+			return a.swarm(c.Context(), &s)
 		},
 	}
 	f := c.Flags()
@@ -46,7 +45,6 @@ tested nothing counts as invalid.`,
 	f.Var((*seedValue)(&s.first), "first", "first seed")
 	f.IntVar(&s.jobs, "jobs", runtime.NumCPU(), "number of concurrent runs")
 	f.BoolVar(&s.fullCoverage, "full-coverage", false, "fail if a coverage point was never reached")
-	f.StringVar(&ledger, "ledger", "", "file to append a summary to")
 	s.mixture.add(c)
 	return a.prints(c, "text", "json")
 }
@@ -104,21 +102,9 @@ func (s *swarm) check(seedsSet, forSet bool) (err error) {
 	return err
 }
 
-// swarm runs a swarm, and prints and records its result.
-func (a *app) swarm(ctx context.Context, s *swarm, ledger string) error {
-	var commit string
-	if ledger != "" {
-		var err error
-		if commit, err = prepareLedger(ctx, ledger); err != nil {
-			return err
-		}
-	}
+// swarm runs a swarm, and prints its result.
+func (a *app) swarm(ctx context.Context, s *swarm) error {
 	s.run(ctx, a.progress())
-	if ledger != "" {
-		if err := recordSwarm(ledger, commit, &s.report); err != nil {
-			return err
-		}
-	}
 	if err := a.printSwarm(&s.report); err != nil {
 		return err
 	}

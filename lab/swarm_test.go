@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -122,4 +123,24 @@ func TestFreshSeedsDoNotMeet(t *testing.T) {
 			t.Errorf("%d, and a second later %d", a, b)
 		}
 	})
+}
+
+func TestInterruptedSwarmPrintsItsResults(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	s := &swarm{first: 5, seeds: 100, jobs: 1}
+	s.plan = func(seed uint64) sim.Plan {
+		if seed == 8 {
+			interrupt()
+		}
+		return panicking()(seed)
+	}
+	var printed bytes.Buffer
+	a := &app{out: &printed, err: io.Discard}
+	if err := a.swarm(ctx, s); !errors.Is(err, context.Canceled) {
+		t.Errorf("the swarm ended with %v, want the interruption", err)
+	}
+	if !strings.HasPrefix(printed.String(), "seeds       3, from 5\n") {
+		t.Errorf("want a report of the three finished seeds, got:\n%s", &printed)
+	}
 }
