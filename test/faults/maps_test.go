@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -204,12 +205,14 @@ func (c *cluster) orderedWrites() {
 
 // checkOrder fails the run if a reader has a key of a numbered series without the one before it.
 // Loss can hold a reader up for so long that it repairs its copy, for which no order is promised
-// (rule W11).
+// (rule W11). So can the wait for the relays' reports, if the reader's release predates relaying
+// (rule R8).
 func (c *cluster) checkOrder(ctx context.Context, reader *process, series string, isLossy bool) {
+	mayFallBehind := isLossy || reader.host.lacks.Has(feature.Relays)
 	m := reader.Map(plainMap)
 	lastWrite := time.Now()
 	for e := range m.Watch(ctx) {
-		if isLossy && time.Since(lastWrite) >= replica.Settled {
+		if mayFallBehind && time.Since(lastWrite) >= replica.Settled {
 			return
 		}
 		lastWrite = time.Now()
