@@ -24,6 +24,7 @@ type logEntry struct {
 	count      uint8  // of requests without an answer
 	unanswered bool
 	isExcused  bool // one request has left early, and no other may until one is answered
+	isAlert    bool // The packet told a member of its suspicion, and answered nothing.
 
 	page     uint32 // the last one that was sent there
 	from, to int32  // where in the list that page lies
@@ -72,6 +73,14 @@ func (l *addressLog[Addr]) recent(at Addr, now Instant, within time.Duration) bo
 
 // add notes that something was sent to an address.
 func (l *addressLog[Addr]) add(at Addr, now Instant) { l.set(at, logEntry{at: now}) }
+
+// addAlert notes that a member at an address was told of its suspicion.
+func (l *addressLog[Addr]) addAlert(at Addr, now Instant) {
+	l.set(at, logEntry{at: now, isAlert: true})
+}
+
+// wasAlert reports whether the latest entry of an address is that of an alert.
+func (l *addressLog[Addr]) wasAlert(at Addr) bool { return l.entries[at].isAlert }
 
 // hasTold reports whether an identity was told lately that it is down, or its address
 // something else. An identity that was renewed since has to be told again.

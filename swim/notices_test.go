@@ -446,3 +446,22 @@ func TestOnlySupersededSendersAreToldToRenew(t *testing.T) {
 	g.notices.refuseSender(g.record("b"), &Header[who]{Src: who{"b", 2}}, 99)
 	equal(t, "sent", g.sent(), "")
 }
+
+// Rule 9.4: a process ignores alerts for an identity that it does not know, so they must not take
+// the place of its turn-undead.
+func TestAlertsDoNotHoldBackTheTurnUndeadOfAnotherIdentity(t *testing.T) {
+	c := newStill(t, Config{})
+	c.unconfirm("e")
+	c.health.score = c.cfg.MaxHealth
+	c.run(3 * time.Second)
+	equal(t, "the unconfirmed member is alerted", c.sentAny("e gossip"), true)
+
+	ping := Header[who]{Src: who{"e", 0}, Message: MessagePing, Number: 1}
+	for period := range uint64(3) {
+		for range 10 {
+			c.hear("e", ping)
+			c.run(c.cfg.Period / 10)
+		}
+		equal(t, "the turn-undeads", c.Stats().Sent[MessageTurnUndead], period+1)
+	}
+}
