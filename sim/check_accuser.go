@@ -18,7 +18,7 @@ func (o *oracle) mayAccuse(n *Node, id ID, inc swim.Incarnation) string {
 				return "its probe failed"
 			}
 		}
-		if g, ok := s.introductions[id]; ok && g == inc && !n.core.Reached(id) {
+		if s.introductions[introduction{id, inc}] && !n.core.Reached(id) {
 			return "its introduction was not answered"
 		}
 	case in.relays():
@@ -78,13 +78,20 @@ func (o *oracle) heardNack(n *Node, p *swim.Packet[ID]) {
 	}
 }
 
+// An introduction names the member that was asked, and its incarnation at that time. Several to
+// one member can be open at once.
+type introduction struct {
+	to  ID
+	inc swim.Incarnation
+}
+
 // noteIntroduction records that a node asks a member whether it is there, because the
 // member has never answered it.
 func (o *oracle) noteIntroduction(n *Node, h *swim.Header[ID]) {
 	if known, ok := n.core.Member(h.Dst.Node); ok && known.ID == h.Dst && !n.core.Reached(h.Dst) {
 		if n.seen.introductions == nil {
-			n.seen.introductions = make(map[ID]swim.Incarnation)
+			n.seen.introductions = make(map[introduction]bool)
 		}
-		n.seen.introductions[h.Dst] = known.Incarnation
+		n.seen.introductions[introduction{h.Dst, known.Incarnation}] = true
 	}
 }
