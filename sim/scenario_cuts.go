@@ -18,6 +18,7 @@ var partialCuts = script{
 					continue // L24 does not cover this, which can cause a late verdict.
 				}
 				w.Run(settlingTime + time.Duration(2*size)*time.Second)
+				w.awaitContacts()
 				w.keepCut(cut, turn)
 			}
 		}
@@ -25,8 +26,8 @@ var partialCuts = script{
 }
 
 const (
-	// In clusters of more than safeFromTheStart members, L24 applies only after searchTime, because
-	// random choices may miss the only bridge at first.
+	// In clusters of more than safeFromTheStart members, and to a cut in one direction, L24 applies
+	// only after searchTime, because random choices may miss the only bridge at first.
 	safeFromTheStart = 10
 	searchTime       = 30 * time.Second
 )
@@ -46,6 +47,24 @@ var cutShapes = []cutShape{
 	{name: "one bridge", becomesCalm: true, loses: func(from, to int) bool { return min(from, to) > 0 && from%2 != to%2 }},
 	{name: "one direction", isOneWay: true, loses: func(from, to int) bool { return from > 0 && from%2 == 0 && to%2 == 1 }},
 	{name: "one link", loses: func(from, to int) bool { return min(from, to) == 1 }},
+}
+
+// awaitContacts gives the members one more round of probes, if they need it to reach each other. A
+// member that joins during a round may have its turn only at the end of the next one.
+func (w *scenarioWorld) awaitContacts() {
+	round := time.Duration(2*len(w.nodes)) * time.Second
+	w.check("L24", w.RunUntil(round, w.haveAllMet), "the members have not all reached each other")
+}
+
+func (w *scenarioWorld) haveAllMet() bool {
+	for _, n := range w.nodes {
+		for _, peer := range w.nodes {
+			if peer != n && !n.core.Reached(peer.core.Self().ID) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // cutLinks begins a cut. The places are rotated by turn, so that the relay that members remember
@@ -71,8 +90,12 @@ func (w *scenarioWorld) keepCut(shape cutShape, turn int) {
 	if size > safeFromTheStart {
 		w.Run(searchTime)
 	}
+	calmFrom := w.now.Add(150 * time.Second)
+	if shape.isOneWay {
+		w.Run(searchTime)
+	}
 	heard := w.countNotifications(nil, nil)
-	w.Run(150 * time.Second)
+	w.Run(calmFrom.Sub(w.now))
 	refuted := w.refutations()
 	w.Run(30 * time.Second)
 	w.check("L24", heard.downs == 0, "%d downs among %d with %s, the last: %s", heard.downs, size, shape.name, heard.last)

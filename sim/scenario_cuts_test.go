@@ -28,3 +28,15 @@ func BenchmarkFirstSecondsOfACut(b *testing.B) {
 		}
 	}
 }
+
+// With these seeds, the scenario meets the limits of L24.
+func TestPartialCutsWithRareDraws(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"two members take two rounds to reach each other":  1799301163,
+		"gossip misses the bridge as a one-way cut begins": 1799301408,
+	} {
+		if r := partialCuts.run(seed, nil); len(r.Violations) > 0 {
+			t.Errorf("%s: %v", name, r.Violations)
+		}
+	}
+}
