@@ -105,8 +105,9 @@ func (c *Client) Resume(ctx context.Context) (selkie.Member, error) {
 
 // Register registers an instance of a service at an agent. Its name and its address identify it.
 // Call Register again within the TTL, which is from a second to 24 hours, or the instance stops
-// being usable. Each call replaces the failure and the labels. The status is 409 if the agent has
-// too many instances, and 501 for programs other than agents.
+// being usable. Call it every second to have the instance back soon after the agent restarts. Each
+// call replaces the failure and the labels. The status is 409 if the agent has too many instances,
+// and 501 for programs other than agents.
 func (c *Client) Register(ctx context.Context, s selkie.Service, ttl time.Duration) error {
 	if err := checkText(s.Failure); err != nil {
 		return err
