@@ -226,6 +226,10 @@ func detectionTrialsOf(runs []failureRun, full bool) []Trial {
 		repeats := 5
 		v.times = 10
 		switch {
+		case v.isCloseToItsGoals():
+			// The median of 150 failures would vary by more than its distance from the goal.
+			repeats = 36
+			v.times = 25
 		case full:
 			repeats = 20
 		case v.nodes > agents && v.pause == swim.Off:
@@ -341,12 +345,16 @@ func (v failureRun) most() (median, worst float64) {
 	}
 }
 
-// held returns the limits of the setup that misses its goals, and zeros for the others.
-//
-// TODO: These limits come from one run, and lie within its noise. Derive them from many runs.
+// isCloseToItsGoals reports whether the setup needs many samples to be judged.
+func (v failureRun) isCloseToItsGoals() bool {
+	return v.how == machineGone && v.nodes == 1000 && v.pause == 2*time.Second
+}
+
+// held returns the limits of the setup that misses its goals, and zeros for the others. By
+// chance alone, 900 samples exceed each limit once in 200 runs, as estimated by resampling.
 func (v failureRun) held() (median, worst float64) {
-	if v.how == machineGone && v.nodes == 1000 && v.pause == 2*time.Second {
-		return 3.203, 4.57
+	if v.isCloseToItsGoals() {
+		return 3.224, 4.604
 	}
 	return 0, 0
 }
