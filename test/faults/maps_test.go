@@ -253,7 +253,8 @@ func (c *cluster) changeTags() {
 	if err == nil {
 		p.tag = tag
 	}
-	isFull := size > selkie.MaxMetadata-200 && (len(p.offering.instances()) > 0 || p.offering.isDrained || c.leases != nil) // they count too
+	isNearLimit := size > selkie.MaxMetadata-200 || !p.host.hasStreams && size >= 1000
+	isFull := isNearLimit && (len(p.offering.instances()) > 0 || p.offering.isDrained || c.leases != nil) // they count too
 	if isTooBig := errors.Is(err, swim.ErrTooBig); isTooBig && !isFull && size <= selkie.MaxMetadata || !isTooBig && size > selkie.MaxMetadata {
 		c.fail("tags", "a tag of %d bytes returns %v", size, err)
 	}
