@@ -189,10 +189,17 @@ func (c *cluster) measureIdleRate() int {
 // be refuted. These are the cases that docs/internals/pacing.md lists.
 func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 	isAwkward := r.Latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
-	if c.isOverwhelming(r) {
+	if c.isOverwhelming(r) || c.queuesProbesBehindRelays(r) {
 		return true
 	}
 	return r.Rate == 256*simnet.Kilobit && isAwkward || load.isUnpaced && (r.Rate != 0 || r.Handling > time.Millisecond || !c.transport.hasUDP())
+}
+
+// queuesProbesBehindRelays reports whether a probe on a long path waits too long for its turn among
+// the connections of a relay. One segment of each of 20 takes almost half a second at 512 kbit/s.
+func (c *cluster) queuesProbesBehindRelays(r simnet.Resources) bool {
+	isLongAndNarrow := r.Latency > 100*time.Millisecond && r.Rate == 512*simnet.Kilobit
+	return isLongAndNarrow && c.isLarge() && !c.transport.hasUDP()
 }
 
 // isOverwhelming reports whether a machine needs a quarter of a probe period to handle one packet
