@@ -6,9 +6,10 @@ import "github.com/selkie-go/selkie/swim"
 // before is probed at least once in 2M-1 probes, where M is the number of active members.
 // If every second probe goes to the neighbour on the ring, it is twice as many.
 type rounds struct {
-	number uint32 // of the last probe; it does not wrap around
-	ups    uint32 // how often a member became active
-	last   []turn // by member
+	number  uint32 // of the last probe; it does not wrap around
+	ups     uint32 // how often a member became active
+	last    []turn // by member
+	hasLeft bool   // The process has not probed since it began to leave.
 }
 
 // A turn is the time of a member's last probe, or when it became active.
@@ -64,6 +65,9 @@ func (c *reporter) probed(n *Node, a *nodeHistory, h *swim.Header[ID]) {
 	}
 	r := &a.probing
 	r.count(h.Number, c.w.codec.Limits())
+	if r.hasLeft {
+		r.resume()
+	}
 	if h.Dst.Node >= uint32(len(c.w.nodes)) {
 		return
 	}
@@ -87,8 +91,18 @@ func (r *rounds) excuseSuspects(n *Node) {
 // stopProbes ends all turns of a process that leaves.
 func (c *reporter) stopProbes(n *Node) {
 	r := &c.of(n).probing
+	r.hasLeft = true
 	for i := range r.last {
 		r.last[i].active = false
+	}
+}
+
+// resume counts the first probe after a leave as one round. The numbers in between belong to the
+// rounds of the leave, which take one even if they have nobody to ping.
+func (r *rounds) resume() {
+	r.hasLeft = false
+	for i := range r.last {
+		r.last[i].number = r.number - 1
 	}
 }
 
