@@ -127,6 +127,9 @@ func (e *streamEnd) breakOff() {
 func (n *Node) streamEnded(e *streamEnd, broken bool) {
 	if broken && e.open {
 		n.world.oracle.coverage.hit(coverStreamBroken)
+		if !e.other.open {
+			n.world.reporter.noteAbandonedStream(e.other.n)
+		}
 		n.handleStream(e.with, swim.StreamBroken)
 	}
 	wasOwn := n.streams.own == e
