@@ -20,8 +20,9 @@ const maxAddressLog = 4096
 // A logEntry is what is remembered of one address.
 type logEntry struct {
 	at         Instant
-	identity   uint64 // hash of the identity that was told that it is down, or 0
-	count      uint8  // of requests without an answer
+	since      Instant // The first of the requests without an answer left then.
+	identity   uint64  // hash of the identity that was told that it is down, or 0
+	count      uint8   // of requests without an answer
 	unanswered bool
 	isExcused  bool // one request has left early, and no other may until one is answered
 	isAlert    bool // The packet told a member of its suspicion, and answered nothing.
@@ -46,6 +47,14 @@ func (e *logEntry) begin(page uint32) int {
 	default:
 		return 0
 	}
+}
+
+// backoff returns how long the next request waits after the last one, which is not answered. That
+// doubles with each request, but does not outgrow the silence of the address, because a driver may
+// repeat its announces many times before an answer is possible. Rule 3.11.
+func (e *logEntry) backoff(every time.Duration) time.Duration {
+	silence := e.at.Sub(e.since)
+	return min(every<<min(e.count, 10), silence+2*every)
 }
 
 // set adds or replaces the entry of an address.
@@ -95,8 +104,9 @@ func (l *addressLog[Addr]) request(at Addr, now Instant) uint8 {
 	e := l.entries[at]
 	if !e.unanswered {
 		e.count = 0
+		e.since = now
 	}
-	l.set(at, logEntry{at: now, count: e.count + 1, unanswered: true, isExcused: e.isExcused})
+	l.set(at, logEntry{at: now, since: e.since, count: e.count + 1, unanswered: true, isExcused: e.isExcused})
 	return e.count
 }
 

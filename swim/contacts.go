@@ -269,7 +269,7 @@ func (c *contacts[ID, Addr]) noteRequest(id ID) uint8 { return c.requests.reques
 // tryRequest is noteRequest unless it is too early, and then reports false. The time between two requests
 // doubles with each that is not answered.
 func (c *contacts[ID, Addr]) tryRequest(id ID, every time.Duration) bool {
-	if e := c.requests.entries[id.Addr()]; e.unanswered && c.now.Sub(e.at) < every<<min(e.count, 10) {
+	if e := c.requests.entries[id.Addr()]; e.unanswered && c.now.Sub(e.at) < e.backoff(every) {
 		return false
 	}
 	c.noteRequest(id)

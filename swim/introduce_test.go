@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -144,5 +145,29 @@ func TestOutcomesOfAnIntroduction(t *testing.T) {
 			g.introductions.introduce(0, false)
 			equal(t, "introductions after our accusation", len(g.introductions.list), 0)
 		}
+	}
+}
+
+// Rule 3.11: a driver repeats its announces faster than the seed may answer (rule 9.4). If the only
+// feed is lost, these must not postpone the introduction as if each had been given its time.
+func TestQuickAnnouncesDoNotPostponeAnIntroduction(t *testing.T) {
+	c, seed := newStill(t, calm()), who{"n", 1}
+	c.hear("n", gossip)
+	for range 8 {
+		c.inside(func() { equal(t, "the error", c.join.announceTo(seed, firstPage), nil) })
+		c.run(c.cfg.Period / 20)
+	}
+
+	var periods []int
+	for period := range 40 {
+		c.inside(func() {
+			if c.contacts.tryRequest(seed, c.cfg.Period) {
+				periods = append(periods, period)
+			}
+		})
+		c.run(c.cfg.Period)
+	}
+	if want := []int{3, 9, 21}; !slices.Equal(periods, want) {
+		t.Errorf("it is asked in the periods %v, want %v", periods, want)
 	}
 }
