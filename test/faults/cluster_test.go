@@ -39,6 +39,7 @@ type cluster struct {
 	broadcasts *broadcastModel
 	requests   *requestModel
 	leases     *leaseModel // nil in a run without leases
+	repairs    repairLog   // It begins again with each series of ordered writes.
 	callers    sync.WaitGroup
 	lastWrite  time.Time
 

@@ -2,18 +2,13 @@ package faults
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/internal/node/feature"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -171,57 +166,6 @@ func (c *cluster) fillMaps() {
 	}
 	c.must(c.set(p, nth(0), maxValue))
 	c.settle()
-}
-
-// orderedWrites checks that no member has a write before an earlier one of the same member, with
-// mixed sizes and loss. Among relays, that is promised only without loss.
-func (c *cluster) orderedWrites() {
-	if !c.hasStreams() {
-		return
-	}
-	c.settle()
-	loss := pick(c.rand, 0, 0.02, 0.05)
-	isLossy := loss > 0 && !c.isRelayed
-	if isLossy {
-		c.disturb(true, "loss of %v", loss)
-		c.network.Change(func(n *simnet.Conditions) {
-			n.DatagramLoss = loss
-			n.SegmentLoss = loss
-		})
-	}
-	series := fmt.Sprint("ordered", len(c.maps.writes), "-")
-	ctx, cancel := context.WithCancel(c.t.Context())
-	defer cancel()
-	for _, reader := range c.running() {
-		go c.checkOrder(ctx, reader, series, isLossy)
-	}
-	writer := c.anyProcess()
-	for i := range 20 {
-		c.must(c.set(writer, key{plainMap, fmt.Sprint(series, i)}, pick(c.rand, 20, 100, 100, 900, 4000, 60_000)))
-		c.wait(pick(c.rand, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond))
-	}
-	c.eventually(60, c.checkMaps)
-}
-
-// checkOrder fails the run if a reader has a key of a numbered series without the one before it.
-// Loss can hold a reader up for so long that it repairs its copy, for which no order is promised
-// (rule W11). So can the wait for the relays' reports, if the reader's release predates relaying
-// (rule R8).
-func (c *cluster) checkOrder(ctx context.Context, reader *process, series string, isLossy bool) {
-	mayFallBehind := isLossy || reader.host.lacks.Has(feature.Relays)
-	m := reader.Map(plainMap)
-	lastWrite := time.Now()
-	for e := range m.Watch(ctx) {
-		if mayFallBehind && time.Since(lastWrite) >= replica.Settled {
-			return
-		}
-		lastWrite = time.Now()
-		digits, isInSeries := strings.CutPrefix(e.Key, series)
-		number, _ := strconv.Atoi(digits)
-		if _, exists := m.Get(fmt.Sprint(series, number-1)); isInSeries && number > 0 && !exists {
-			c.fail("", "%v has %s before the write that precedes it", reader, e.Key)
-		}
-	}
 }
 
 func (c *cluster) outrunRate() {

@@ -110,7 +110,8 @@ func (c *cluster) start(h *host) *process {
 	sleep(2 * time.Millisecond)
 	h.starts++
 	p := &process{name: fmt.Sprint(h.name, h.starts), host: h, started: time.Now(), reported: map[selkie.ProblemKind]bool{}}
-	hooks := testhook.Hooks{Now: h.now, Write: p.disk.write, Interfaces: noInterfaces, NarrowTree: c.isRelayed && !c.isLarge(), Built: p.takeParts}
+	hooks := testhook.Hooks{Now: h.now, Write: p.disk.write, Interfaces: noInterfaces, NarrowTree: c.isRelayed && !c.isLarge()}
+	hooks.Built = func(parts ...any) { p.takeParts(&c.repairs, parts) }
 	var s socket
 	if h.followsAddress {
 		p.machine = nodetest.NewMachine(c.network.Network, h.addr)

@@ -11,17 +11,21 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/internal/node/replication"
+	"github.com/selkie-go/selkie/swim"
 )
 
 var onlyRelayed = flag.Bool("relayed", false, "let the members relay with all seeds; by default they do with two in five")
 
-func (p *process) takeParts(parts ...any) {
+func (p *process) takeParts(repairs *repairLog, parts []any) {
 	for _, part := range parts {
 		switch part := part.(type) {
 		case *loop.Loop:
 			p.loop = part
 		case *peer.Features:
 			part.SetOurs(feature.Ours &^ p.host.lacks)
+		case *replication.Maps:
+			part.ObserveRepairs(func(with swim.ID) { repairs.note(p, with) })
 		}
 	}
 }

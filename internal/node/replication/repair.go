@@ -243,6 +243,10 @@ func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (al
 	return m.runRepair(ctx, m.store.NewRepair(), with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
 }
 
+// ObserveRepairs lets a test learn when a repair has found a difference, before each further call
+// to the other member. It must be called before [Maps.Run].
+func (m *Maps) ObserveRepairs(observe func(with swim.ID)) { m.observeRepair = observe }
+
 // runRepair carries out a repair with a member. It stops early if goesOn returns false for the
 // flags of an answer.
 func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
@@ -271,6 +275,9 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 			return 0, err
 		}
 		received += len(answer)
+		if question != nil && m.observeRepair != nil {
+			m.observeRepair(with)
+		}
 		if question != nil && received >= replica.BatchSize && !m.IsComplete() {
 			m.cfg.Joining.NoteLongCopy(joining.Copy{From: with, HasJoined: hasJoined, WasAlone: all&flagWasAlone != 0})
 		}
