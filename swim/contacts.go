@@ -132,6 +132,9 @@ func (c *contacts[ID, Addr]) noteActive(id ID) {
 	c.requests.endBackoff(id.Addr())
 }
 
+// noteRestart notes that a newer identity has replaced an active member. Rule 3.11.
+func (c *contacts[ID, Addr]) noteRestart(id ID) { c.requests.endBackoff(id.Addr()) }
+
 // nextLost returns the next address to ask: first members that went down lately, then the other
 // lost members in random order, then seeds and other contacts that are not active. Rule 6.6.
 func (c *contacts[ID, Addr]) nextLost() (next ID, any bool) {

@@ -171,3 +171,21 @@ func TestQuickAnnouncesDoNotPostponeAnIntroduction(t *testing.T) {
 		t.Errorf("it is asked in the periods %v, want %v", periods, want)
 	}
 }
+
+// Rule 3.11: the silence of one process says nothing about its successor, even if the member was
+// active throughout.
+func TestRestartedMemberDoesNotInheritTheBackoff(t *testing.T) {
+	g := newRig(t)
+	g.know("n alive 0")
+	for range 5 {
+		g.wait(time.Minute)
+		g.contacts.noteRequest(who{"n", 1})
+	}
+
+	successor := who{"n", 2}
+	g.restore(Update[who]{Member: Member[who]{ID: successor}}, false)
+	g.wait(2*g.cfg.Period - 1)
+	equal(t, "it is asked early", g.contacts.tryRequest(successor, g.cfg.Period), false)
+	g.wait(1)
+	equal(t, "it is asked after two periods", g.contacts.tryRequest(successor, g.cfg.Period), true)
+}
