@@ -28,29 +28,60 @@ func (c *cluster) orderedWrites() {
 		})
 	}
 	c.repairs.clear()
-	series := fmt.Sprint("ordered", len(c.maps.writes), "-")
+	writer := c.anyProcess()
+	s := series{prefix: fmt.Sprint("ordered", len(c.maps.writes), "-")}
+	var pauses []time.Duration
+	for range 20 {
+		s.sizes = append(s.sizes, pick(c.rand, 20, 100, 100, 900, 4000, 60_000))
+		pauses = append(pauses, pick(c.rand, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond))
+	}
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()
 	for _, reader := range c.running() {
-		go c.checkOrder(ctx, reader, series)
+		go c.checkOrder(ctx, reader, s)
 	}
-	writer := c.anyProcess()
-	for i := range 20 {
-		c.must(c.set(writer, key{plainMap, fmt.Sprint(series, i)}, pick(c.rand, 20, 100, 100, 900, 4000, 60_000)))
-		c.wait(pick(c.rand, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond))
+	for i, size := range s.sizes {
+		c.must(c.set(writer, key{plainMap, s.key(i)}, size))
+		c.wait(pauses[i])
 	}
 	c.eventually(60, c.checkMaps)
 }
 
-// checkOrder fails the run if a reader has a key of a numbered series without the one before it,
-// unless the reader has taken part in a repair, for which no order is promised (rule W11).
-func (c *cluster) checkOrder(ctx context.Context, reader *process, series string) {
+// A series is a sequence of writes to numbered keys.
+type series struct {
+	prefix string
+	sizes  []int // These are the sizes of the values in bytes.
+}
+
+func (s series) key(number int) string { return fmt.Sprint(s.prefix, number) }
+
+// mayBeOvertaken reports whether the relays may overtake a write that was sent directly. Their first
+// parcel repeats only about one packet of such writes, which the following ones can fill.
+func (s series) mayBeOvertaken(number int) bool {
+	const packetSize, mostOverhead = 1100, 64
+	repeated := 0
+	for _, size := range s.sizes[number+1:] {
+		if size > packetSize {
+			break
+		}
+		repeated += size + mostOverhead
+	}
+	return s.sizes[number] <= packetSize && repeated > packetSize
+}
+
+// checkOrder fails the run if a reader has a key of a series without the one before it. Rule W11
+// has two exceptions: a repair, and the writer's change from direct calls to relays.
+func (c *cluster) checkOrder(ctx context.Context, reader *process, s series) {
 	m := reader.Map(plainMap)
 	for e := range m.Watch(ctx) {
-		digits, isInSeries := strings.CutPrefix(e.Key, series)
+		digits, isInSeries := strings.CutPrefix(e.Key, s.prefix)
 		number, _ := strconv.Atoi(digits)
-		_, hasPrevious := m.Get(fmt.Sprint(series, number-1))
-		if isInSeries && number > 0 && !hasPrevious && !c.repairs.involves(reader) {
+		if !isInSeries || number == 0 {
+			continue
+		}
+		_, hasPrevious := m.Get(s.key(number - 1))
+		isExcused := c.repairs.involves(reader) || c.isRelayed && s.mayBeOvertaken(number-1)
+		if !hasPrevious && !isExcused {
 			c.fail("", "%v has %s before the write that precedes it", reader, e.Key)
 		}
 	}
