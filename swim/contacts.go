@@ -132,8 +132,14 @@ func (c *contacts[ID, Addr]) noteActive(id ID) {
 	c.requests.endBackoff(id.Addr())
 }
 
-// noteRestart notes that a newer identity has replaced an active member. Rule 3.11.
-func (c *contacts[ID, Addr]) noteRestart(id ID) { c.requests.endBackoff(id.Addr()) }
+// noteRestart notes that a newer identity has replaced an active member. A seed may have been
+// asked many times while it was away. Other addresses keep their backoff, because a peer can make up
+// any number of identities. Rule 3.11.
+func (c *contacts[ID, Addr]) noteRestart(id ID) {
+	if c.has(id) {
+		c.requests.endBackoff(id.Addr())
+	}
+}
 
 // nextLost returns the next address to ask: first members that went down lately, then the other
 // lost members in random order, then seeds and other contacts that are not active. Rule 6.6.

@@ -173,19 +173,22 @@ func TestQuickAnnouncesDoNotPostponeAnIntroduction(t *testing.T) {
 }
 
 // Rule 3.11: the silence of one process says nothing about its successor, even if the member was
-// active throughout.
-func TestRestartedMemberDoesNotInheritTheBackoff(t *testing.T) {
-	g := newRig(t)
-	g.know("n alive 0")
-	for range 5 {
-		g.wait(time.Minute)
-		g.contacts.noteRequest(who{"n", 1})
-	}
+// active throughout. But a peer may have made up the identities of any other address.
+func TestOnlyRestartedSeedsEndTheirBackoff(t *testing.T) {
+	for name, isSeed := range map[string]bool{"seed": true, "other": false} {
+		g := newRig(t)
+		equal(t, "the error", g.contacts.setSeeds([]who{{"seed", 0}}), nil)
+		g.know(name + " alive 0")
+		for range 5 {
+			g.wait(time.Minute)
+			g.contacts.noteRequest(who{name, 1})
+		}
 
-	successor := who{"n", 2}
-	g.restore(Update[who]{Member: Member[who]{ID: successor}}, false)
-	g.wait(2*g.cfg.Period - 1)
-	equal(t, "it is asked early", g.contacts.tryRequest(successor, g.cfg.Period), false)
-	g.wait(1)
-	equal(t, "it is asked after two periods", g.contacts.tryRequest(successor, g.cfg.Period), true)
+		successor := who{name, 2}
+		g.restore(Update[who]{Member: Member[who]{ID: successor}}, false)
+		g.wait(2*g.cfg.Period - 1)
+		equal(t, name+" is asked early", g.contacts.tryRequest(successor, g.cfg.Period), false)
+		g.wait(1)
+		equal(t, name+" is asked in time", g.contacts.tryRequest(successor, g.cfg.Period), isSeed)
+	}
 }
