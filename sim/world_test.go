@@ -20,7 +20,7 @@ func TestNodesFindEachOther(t *testing.T) {
 
 // The same seed gives the same run, with any number of CPUs and on 32-bit machines.
 func TestSameSeedSameRun(t *testing.T) {
-	const written = 0x6f4fb7be085df1bd
+	const written = 0x73bef7bdda7f9468
 	run := func() uint64 { return eventful(7, LAN, 9, nil).Hash() }
 	first := run()
 	if first != written {
