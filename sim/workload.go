@@ -183,7 +183,7 @@ func (n *Node) misuse(rng *rng, other *Node) {
 		n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.HandleData(randomBytes(rng, 100), rt) })
 	case 12:
 		event := swim.Timer[ID]{Kind: swim.TimerKind(rng.below(9)), Token: uint32(rng.below(1000)), ID: at}
-		n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.HandleTimer(event, rt) })
+		n.fireMadeUp(event)
 	case 13:
 		n.applyOf(other, rng.below(2) == 0)
 	case 14:
@@ -193,6 +193,19 @@ func (n *Node) misuse(rng *rng, other *Node) {
 		n.Resume()
 		n.Resume()
 	}
+}
+
+// fireMadeUp hands the core a timer event that it has not submitted. The checks take it as any
+// other event, because it may equal an outstanding one by chance.
+func (n *Node) fireMadeUp(event swim.Timer[ID]) {
+	if !n.running {
+		return
+	}
+	// The checks judge the outcome, so the error does not matter.
+	_ = n.call(input{kind: inputTimer, timer: event.Kind}, func(c *Core, rt swim.Runtime[ID]) error {
+		n.world.oracle.fired(n, event)
+		return c.HandleTimer(event, rt)
+	})
 }
 
 // applyOf applies the records of another node, each of them twice.
