@@ -294,6 +294,24 @@ func (i *Impairment) drain(p *path) {
 	})
 }
 
+// dropQueued drops the packets that wait in the queues from some nodes to others.
+func (i *Impairment) dropQueued(from, to Set) {
+	w := i.world
+	for _, n := range w.nodes { // The order of a map is random.
+		for _, m := range w.nodes {
+			p := i.paths[pair(n, m)]
+			if p == nil || !from.Has(n.number) || !to.Has(m.number) {
+				continue
+			}
+			for _, f := range p.queue {
+				w.loseBy(f, "queue", i.name)
+				w.release(f.data)
+			}
+			p.queue = nil
+		}
+	}
+}
+
 // clog holds a packet back until the impairment ends. It reports whether there was room.
 func (i *Impairment) clog(f flight) bool {
 	if most := i.Link.Queue.Length; len(i.clogged) >= most && most > 0 || len(i.clogged) >= 4096 {

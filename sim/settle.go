@@ -103,10 +103,14 @@ func (p *Plan) setBack() time.Duration {
 	return min(back, longest)
 }
 
-// cutOff cuts all paths between the healed nodes and the others.
+// cutOff cuts all paths between the healed nodes and the others. That includes the packets in slow
+// queues, which could otherwise reach the healed nodes for a long time.
 func (r *PlanRun) cutOff() {
 	others := r.World.others(r.plan.Healed)
 	if len(others) > 0 {
+		for _, i := range r.World.impairments {
+			i.dropQueued(others, r.plan.Healed)
+		}
 		r.World.Impair("outside, from", others, r.plan.Healed, Link{Cut: true})
 		r.World.Impair("outside, to", r.plan.Healed, others, Link{Cut: true})
 	}
