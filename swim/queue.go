@@ -68,11 +68,11 @@ func priorityOf[ID any](r *record[ID]) priority {
 	}
 }
 
-// forget removes the updates about a member.
+// forget removes the updates about a member, and the delayed leaves of its earlier identities.
 func (q *queue[ID, Addr]) forget(slot uint32) {
 	q.updates.remove(&q.members.roster, slot)
-	id := q.members.at(slot).id
-	q.leaves = slices.DeleteFunc(q.leaves, func(l delayedLeave[ID]) bool { return l.id == id })
+	at := q.members.at(slot).id.Addr()
+	q.leaves = slices.DeleteFunc(q.leaves, func(l delayedLeave[ID]) bool { return l.id.Addr() == at })
 }
 
 func (q *queue[ID, Addr]) mayDelayLeave() bool { return len(q.leaves) < maxDelayedLeaves }
