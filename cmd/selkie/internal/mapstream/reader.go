@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -17,6 +18,9 @@ import (
 // maxEntryBytes limits the JSON of one entry. A value appears once in base64, and once as a text in
 // which a byte takes up to six.
 const maxEntryBytes = 8 * replica.MaxMerged
+
+// space holds the characters that JSON treats as white space.
+const space = " \t\r\n"
 
 var (
 	errTooLong   = fmt.Errorf("an entry has more than %d bytes", maxEntryBytes)
@@ -51,7 +55,7 @@ func (r *Reader) skipSpace() error {
 		if err != nil {
 			return brokenOff(err)
 		}
-		if c != '\n' && c != '\r' && c != '\t' && c != ' ' {
+		if strings.IndexByte(space, c) < 0 {
 			return r.stream.UnreadByte()
 		}
 	}
@@ -96,8 +100,15 @@ func (l *line) readBatch(visit func(client.Entry) error) error {
 	if err := l.expect('}'); err != nil {
 		return err
 	}
-	hasRest := l.decoder.More()
-	if hasRest {
+	return l.expectEnd()
+}
+
+// expectEnd fails if anything but white space follows the batch on its line. It does not ask
+// [json.Decoder.More], whose answer after a failed read depends on the release of Go.
+func (l *line) expectEnd() error {
+	// Reading always ends with an error. If the stream has broken off, the next batch reports it.
+	rest, _ := io.ReadAll(io.MultiReader(l.decoder.Buffered(), l))
+	if len(bytes.Trim(rest, space)) > 0 {
 		return explain(errNoBatch)
 	}
 	return nil

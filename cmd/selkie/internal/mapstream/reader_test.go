@@ -51,6 +51,7 @@ func TestMalformedLineIsNotABreak(t *testing.T) {
 	for _, text := range []string{
 		`<html>`, `[]`, `{"entries":{}}`, `{"entries":[7]}`, `{"entries":[{} {}]}`, `{"entries":[{},]}`,
 		`{"entries":[`, `{"entries":[{"key":"a`, `{"entries":[]`, `{"entries":[]}x`, `{"entries":[{"value":"?"}]}`,
+		`{"entries":[]} 7`, `{"entries":[]}{"entries":[]}`,
 	} {
 		_, err := readKeys(strings.NewReader(text + "\n" + sample))
 		assert.Equal(t, "a break after "+text, errors.Is(err, io.ErrUnexpectedEOF), false)
