@@ -66,6 +66,7 @@ type line struct {
 	stream  *bufio.Reader
 	decoder *json.Decoder
 	given   int64 // The decoder has received this many bytes.
+	broken  error // It is set once the stream has broken off.
 }
 
 // Read implements [io.Reader]. It fails at the end of the line, and when the decoder holds too much
@@ -77,7 +78,8 @@ func (l *line) Read(p []byte) (int, error) {
 	}
 	next, err := l.stream.Peek(max(1, min(l.stream.Buffered(), len(p), room)))
 	if err != nil {
-		return 0, brokenOff(err)
+		l.broken = brokenOff(err)
+		return 0, l.broken
 	}
 	next, _, _ = bytes.Cut(next, []byte("\n"))
 	if len(next) == 0 {
@@ -109,7 +111,7 @@ func (l *line) expectEnd() error {
 	// Reading always ends with an error. If the stream has broken off, the next batch reports it.
 	rest, _ := io.ReadAll(io.MultiReader(l.decoder.Buffered(), l))
 	if len(bytes.Trim(rest, space)) > 0 {
-		return explain(errNoBatch)
+		return l.explain(errNoBatch)
 	}
 	return nil
 }
@@ -118,10 +120,10 @@ func (l *line) expectEnd() error {
 func (l *line) readField(visit func(client.Entry) error) error {
 	name, err := l.decoder.Token()
 	if err != nil {
-		return explain(err)
+		return l.explain(err)
 	}
 	if name != "entries" {
-		return explain(l.decoder.Decode(new(json.RawMessage)))
+		return l.explain(l.decoder.Decode(new(json.RawMessage)))
 	}
 	if err := l.expect('['); err != nil {
 		return err
@@ -129,7 +131,7 @@ func (l *line) readField(visit func(client.Entry) error) error {
 	for l.decoder.More() {
 		var e client.Entry
 		if err := l.decoder.Decode(&e); err != nil {
-			return explain(err)
+			return l.explain(err)
 		}
 		if err := visit(e); err != nil {
 			return err
@@ -143,15 +145,20 @@ func (l *line) expect(want json.Delim) error {
 	if err == nil && token != want {
 		err = errNoBatch
 	}
-	return explain(err)
+	return l.explain(err)
+}
+
+// explain blames an error of the decoder on the answer, unless that has merely broken off. In some
+// releases of Go, the decoder does not pass on the error of its input.
+func (l *line) explain(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case l.broken != nil:
+		return l.broken
+	default:
+		return fmt.Errorf("invalid answer: %w", err)
+	}
 }
 
 func brokenOff(err error) error { return fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err) }
-
-// explain blames an error of the decoder on the answer, unless that has merely broken off.
-func explain(err error) error {
-	if err == nil || errors.Is(err, io.ErrUnexpectedEOF) {
-		return err
-	}
-	return fmt.Errorf("invalid answer: %w", err)
-}
