@@ -37,6 +37,11 @@ func newAddrHash(seed maphash.Seed) func(at Addr) uint32 {
 	for i := range keys {
 		keys[i] = maphash.Comparable(seed, i) | 1
 	}
+	return keyedAddrHash(keys)
+}
+
+// keyedAddrHash is newAddrHash for given keys, which must be odd.
+func keyedAddrHash(keys [4]uint64) func(at Addr) uint32 {
 	return func(at Addr) uint32 {
 		hi, lo := bits.Mul64(at.hi^keys[0], at.lo^keys[1])
 		rest := uint64(at.zone)<<32 | uint64(at.port)
