@@ -21,7 +21,8 @@ const foundingTime = 10 * time.Second
 // Found makes 1, 3 or 5 members with a [Config.Dir] the voters of a new group, which grants its
 // first lease 30 s later. Call it once, by hand, and never whenever a program starts: members that
 // are cut off from their group would found a second one. With [Config.Voters] the group founds
-// itself, and voters must be empty or be the members in that list.
+// itself, and voters must be empty or be the members in that list. After the voters have agreed,
+// Found waits up to two seconds for the news of the group, so that [Group.Status] shows it.
 //
 // Found fails if this member knows of a group already, unless force is set. Force recovers from the
 // loss of a majority of the directories. It asserts that the missing voters are gone for good, and
@@ -168,8 +169,25 @@ func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error 
 	if err := charter.Check(); err != nil {
 		return invalid(err)
 	}
-	_, err = f.askAll(ctx, members, wire.Request{Op: wire.OpFound, Charter: charter})
-	return err
+	if _, err := f.askAll(ctx, members, wire.Request{Op: wire.OpFound, Charter: charter}); err != nil {
+		return err
+	}
+	f.awaitGroup(ctx, charter.Group())
+	return nil
+}
+
+// awaitGroup waits until the voters' tags show a new group, so that this member does not deny its
+// existence in the next call. Giving up is no failure, because the group has been founded anyway.
+func (f *founder) awaitGroup(ctx context.Context, group wire.GroupID) {
+	ctx, cancel := context.WithTimeout(ctx, statusTime)
+	defer cancel()
+	for ctx.Err() == nil {
+		view := f.roster.View()
+		if slices.Contains(view.Groups, group) {
+			return
+		}
+		_ = await(ctx, view.Changed)
+	}
 }
 
 func (f *founder) choose(view *roster.View, ids []selkie.ID) (members []selkie.Member, err error) {

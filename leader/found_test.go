@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/leader/internal/roster"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -165,6 +167,13 @@ func TestDuplicateNamesBlockTheFounding(t *testing.T) {
 	})
 }
 
+// founderWithoutNews returns a copy of a member's founder that sees no later change of tags.
+func (m *member) founderWithoutNews() *founder {
+	frozen := *m.group.founder
+	frozen.roster = roster.New(slices.Collect(m.node.Members()))
+	return &frozen
+}
+
 func TestFoundChecksItsVoters(t *testing.T) {
 	t.Parallel()
 	inWorld(t, 5, nil, func(t *testing.T, w *world) {
@@ -186,11 +195,49 @@ func TestFoundChecksItsVoters(t *testing.T) {
 		w.heal()
 		w.wantNoGroup()
 
+		uninformed := e.founderWithoutNews()
 		assert.Must(t, found(w.ids(abc...)...))
 		wantText(t, found(w.ids(abc...)...), ErrInvalid, "belongs to a group already")
+		wantText(t, uninformed.found(t.Context(), false, w.ids(abc...)), ErrInvalid, "belongs to a group already")
 		time.Sleep(time.Second)
 		wantText(t, found(w.ids("d")...), ErrInvalid, "belongs to a group already")
 	})
+}
+
+func TestStatusKnowsAGroupAsSoonAsItIsFounded(t *testing.T) {
+	t.Parallel()
+	// The first founder is a voter. The second hears of the group only from the voters' tags.
+	for _, name := range []string{"a", "d"} {
+		inWorld(t, 4, nil, func(t *testing.T, w *world) {
+			w.startAll()
+			time.Sleep(5 * time.Second)
+			group := w.named(name).group
+			began := time.Now()
+			assert.Must(t, group.Found(t.Context(), false, w.ids(abc...)...))
+			assert.Equal(t, name+" has returned promptly", time.Since(began) < time.Second, true)
+			assert.Equal(t, name+" knows of the group", group.Stats().Founded, true)
+			status, err := group.Status(t.Context())
+			assert.Must(t, err)
+			assert.Equal(t, "the voters that "+name+" lists", len(status.Voters), len(abc))
+		})
+	}
+}
+
+func TestFoundSucceedsIfTheNewsOfTheGroupIsLate(t *testing.T) {
+	t.Parallel()
+	for _, timeout := range []time.Duration{time.Second, time.Minute} {
+		inWorld(t, 4, nil, func(t *testing.T, w *world) {
+			w.startAll()
+			time.Sleep(5 * time.Second)
+			uninformed := w.named("d").founderWithoutNews()
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			began := time.Now()
+			assert.Must(t, uninformed.found(ctx, false, w.ids(abc...)))
+			assert.Equal(t, "the wait", time.Since(began).Round(time.Second), min(timeout, statusTime))
+			assert.Equal(t, "a knows of the group", w.named("a").group.Stats().Founded, true)
+		})
+	}
 }
 
 func TestAfterLosingAMajorityOnlyForceStartsANewGroup(t *testing.T) {
