@@ -154,10 +154,15 @@ func (m *members[ID, Addr]) refuted(id ID) uint32 {
 }
 
 // speaks reports whether we heard a member lately: within the time in which it probes about
-// everybody once.
+// everybody once. Where connections are saved, the next member on the ring has only the time in
+// which it probes its partners, because nobody else may be asking it. Rules 3.11 and 12.7.
 func (m *members[ID, Addr]) speaks(slot uint32) bool {
+	targets := m.numActive()
+	if m.savesConnections() && m.isSuccessor(m.at(slot).id) {
+		targets = maxPartners
+	}
 	heard := m.times(slot).heard
-	return heard > 0 && m.now.Sub(heard) < multiple(m.cfg.Period, 2*m.numActive())
+	return heard > 0 && m.now.Sub(heard) < multiple(m.cfg.Period, 2*targets)
 }
 
 // nextActive returns the active member whose turn it is.

@@ -40,6 +40,8 @@ func (m *members[ID, Addr]) findNext(n *neighbour[ID], self ID, eligible func(r 
 
 func (m *members[ID, Addr]) isNeighbour(id ID) bool { return m.neighbour.known && m.neighbour.id == id }
 
+func (m *members[ID, Addr]) isSuccessor(id ID) bool { return m.successor.known && m.successor.id == id }
+
 // consider makes a member the neighbour if it is closer than the current one.
 func (n *neighbour[ID]) consider(id ID, ids *canonical[ID]) {
 	if away := ids.symbol(digestKey, id, 0) - ids.symbol(digestKey, n.self, 0); !n.known || away < n.distance {

@@ -188,3 +188,34 @@ func TestPingToAPartnerMakesRoomForTheDigestsOfItsAck(t *testing.T) {
 		equal(t, fmt.Sprint("records in a ping among ", size), len(sent.Updates), want)
 	}
 }
+
+// Rule 12.7. After an outage, its predecessor on the ring may be the only member to ask a dead
+// guest, so everybody would list it as alive for as long as its last ping excused it.
+func TestNextMemberOnTheRingIsExcusedOnlyForARoundOfItsPartners(t *testing.T) {
+	for _, test := range []struct {
+		size          int
+		next          string
+		silentPeriods int
+		want          State
+	}{
+		{size: 100, next: "guest", silentPeriods: 9, want: Alive},
+		{size: 100, next: "guest", silentPeriods: 10, want: Suspect},
+		{size: 100, next: "maa", silentPeriods: 199, want: Alive},
+		{size: 100, next: "maa", silentPeriods: 200, want: Suspect},
+		{size: 30, next: "guest", silentPeriods: 59, want: Alive},
+		{size: 30, next: "guest", silentPeriods: 60, want: Suspect},
+	} {
+		g := newConnectedRig(t, test.size)
+		g.know("guest alive 0")
+		g.members.findSuccessor(g.self.id, func(r *record[who]) bool { return r.id.name == test.next })
+		g.wait(time.Minute)
+		g.members.times(g.slot("guest")).heard = g.now
+
+		g.wait(multiple(g.cfg.Period, test.silentPeriods-1))
+		g.introductions.introduce(g.slot("guest"), false)
+		g.wait(g.cfg.Period)
+		g.introductions.expire()
+
+		equal(t, fmt.Sprintf("%+v", test), g.record("guest").state, test.want)
+	}
+}
