@@ -36,16 +36,22 @@ func start(t testing.TB, program, name, port string, args ...string) *process {
 
 func (p *process) addr() string { return "127.0.0.1:" + p.port }
 
-// expect reads the events of some processes up to one. No other may be a failure.
-func expect(t testing.TB, all []*process, event string) {
+// expect reads the events of some processes up to one. No other may be a failure, except that of
+// the member whose leave is expected. Serf reports one if the goodbye overtakes the intent to
+// leave, also among originals. The result says whether that has happened.
+func expect(t testing.TB, all []*process, event string) (wasOvertaken bool) {
 	t.Helper()
+	earlyGoodbye := strings.Replace(event, "member-leave", "member-failed", 1)
 	for _, p := range all {
 		for line := ""; line != event; line = p.out.Text() {
-			if strings.HasPrefix(line, "member-failed") || !p.out.Scan() {
+			wasOvertaken = wasOvertaken || line == earlyGoodbye
+			isFailure := strings.HasPrefix(line, "member-failed") && line != earlyGoodbye
+			if isFailure || !p.out.Scan() {
 				t.Fatalf("%s waits for %q, and got %q", p.name, event, line)
 			}
 		}
 	}
+	return wasOvertaken
 }
 
 // build builds a program with both libraries. The arguments end with its package.
@@ -96,12 +102,15 @@ func BenchmarkKill(b *testing.B) {
 func TestSerfFleetIsReplacedOneProcessAtATime(t *testing.T) {
 	ours, theirs := build(t, versions{}, "./member")
 	all := fleet(t, theirs, 10)
+	overtaken := 0
 	replace := func(end func(*process), event string) {
 		old := all[0]
 		all = all[1:]
 		end(old)
 		old.Wait()
-		expect(t, all, event+" "+old.name)
+		if expect(t, all, event+" "+old.name) {
+			overtaken++
+		}
 		all = append(all, start(t, ours, old.name, old.port, all[0].addr()))
 		expect(t, all, "member-join "+old.name)
 		for _, from := range []*process{all[0], all[9]} {
@@ -115,5 +124,8 @@ func TestSerfFleetIsReplacedOneProcessAtATime(t *testing.T) {
 		} else {
 			replace(func(p *process) { p.in.Close() }, "member-leave")
 		}
+	}
+	if overtaken > 2 { // Even on a busy machine, only about one leave in 40 is overtaken.
+		t.Errorf("%d of 10 leaves were first reported as failures", overtaken)
 	}
 }
