@@ -158,6 +158,10 @@ func (s *memberSync) postpone(now swim.Instant) {
 
 // ask asks the source for its list, every other time over a stream in case datagrams do not arrive.
 // If the source is gone, another member takes its place.
+//
+// TODO: Find out why the first request can be in vain without packet loss. It is rare, and was seen
+// when a process took over the address of one that had just left. The node then needs 1.5 s to
+// become ready, and calls with a shorter timeout fail.
 func (s *memberSync) ask() {
 	if !loop.IsActive(s.core, s.source) {
 		for m := range s.core.Active() {
