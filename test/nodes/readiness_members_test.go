@@ -78,6 +78,27 @@ func TestNodeDoesNotRelyOnTheListOfASeedThatIsJoiningItself(t *testing.T) {
 	}, nodetest.WithPadding(10))
 }
 
+// The node copies the maps of a member that is not its seed, and then introduces itself there. The
+// answer counts against that member's rate limit, so a request for the list must not come too soon.
+func TestIntroductionDoesNotCostTheFirstRequestForTheList(t *testing.T) {
+	t.Parallel()
+	for i := range 10 {
+		nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+			time.Sleep(time.Duration(i) * 37 * time.Millisecond)
+			seed, joiner := parttest.Addr(3), parttest.Addr(4)
+			nodetest.Start(t, network, seed, nodetest.Seeds(parttest.Addr(0)))
+			time.Sleep(2500 * time.Microsecond) // The seed now has the list, but not the maps.
+			cutWhere(network, func(from, to netip.AddrPort) bool {
+				return from.String() == seed && to.String() != joiner
+			})
+			began := time.Now()
+			n := nodetest.Start(t, network, joiner, nodetest.Seeds(seed))
+			nodetest.WantInformed(t, n, nodes)
+			assert.AtMost(t, "the wait", time.Since(began), time.Second)
+		}, nodetest.WithPadding(10))
+	}
+}
+
 func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -194,6 +194,21 @@ var transitions = []transition{
 		outputs: []string{"ask ann by datagram at 500ms", "ask ann by stream at 1.5s", "ask ann by datagram at 3.5s", "ask ann by stream at 7.5s"},
 	},
 	{
+		name:  "J5 a source that has sent a feed is asked when it may send another",
+		given: all(hear(ann), mapsOfAnn, after(10*time.Millisecond)), from: "list", input: all(feedOf(ann), after(time.Second)), to: "list",
+		outputs: []string{"ask ann by datagram at 510ms"},
+	},
+	{
+		name:  "J5 the feed of another member delays no request",
+		given: all(hear(ann), hear(ben), mapsOfAnn, after(10*time.Millisecond)), from: "list", input: all(feedOf(ben), after(time.Second)), to: "list",
+		outputs: []string{"ask ann by datagram at 500ms"},
+	},
+	{
+		name:  "J5 a feed does not shorten a pause",
+		given: all(hear(ann), mapsOfAnn, after(600*time.Millisecond)), from: "list", input: all(feedOf(ann), after(time.Second)), to: "list",
+		outputs: []string{"ask ann by stream at 1.5s"},
+	},
+	{
 		name:  "J5 a silent source is given up",
 		given: all(hear(ann), mapsOfAnn, after(syncPatience-time.Millisecond)), from: "list", input: all(after(time.Millisecond)), to: "joined",
 	},

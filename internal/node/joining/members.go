@@ -58,13 +58,18 @@ func (s *memberSync) begin() {
 }
 
 // HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
-func (m *Machine) HandlePacket(packet link.Packet, handle func() error) error {
+func (m *Machine) HandlePacket(packet link.Packet, now swim.Instant, handle func() error) error {
 	page, isPage := m.members.pageOf(packet)
-	err := handle()
-	if isPage && err == nil {
+	if err := handle(); err != nil {
+		return err
+	}
+	if isPage {
 		m.members.notePage(page)
 	}
-	return err
+	if packet.Is(swim.MessageFeed) {
+		m.members.noteFeed(packet.From, now)
+	}
+	return nil
 }
 
 // AwaitedMetadata returns a member whose name and tags are missing. The stage must be
@@ -81,6 +86,9 @@ type listPage struct {
 
 // pageOf returns the page in a packet that the core is about to handle. The answer to an
 // introduction is a feed too, but has no room for the list.
+//
+// TODO: Tell that answer from a whole list. A node with several seeds also ignores the list of a
+// seed that another has just named, and waits half a second if it then copies that seed's maps.
 func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 	if !s.expectsList || !packet.Is(swim.MessageFeed) || (loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From)) {
 		return listPage{}, false
@@ -101,6 +109,14 @@ func (s *memberSync) notePage(page listPage) {
 	isLast := !s.core.Reading() && (page.isWhole || page.wasReading)
 	if isLast && (len(s.read) < maxLists || page.from == s.source) {
 		s.read[page.from] = true
+	}
+}
+
+// noteFeed delays the next request until the source can answer it. A member sends an address only
+// one feed in half a period (rule 9.4), and the answer to an introduction counts too.
+func (s *memberSync) noteFeed(from swim.ID, now swim.Instant) {
+	if from == s.source {
+		s.askAt = max(s.askAt, now.Add(s.core.Config().Period/2))
 	}
 }
 
@@ -158,10 +174,6 @@ func (s *memberSync) postpone(now swim.Instant) {
 
 // ask asks the source for its list, every other time over a stream in case datagrams do not arrive.
 // If the source is gone, another member takes its place.
-//
-// TODO: Find out why the first request can be in vain without packet loss. It is rare, and was seen
-// when a process took over the address of one that had just left. The node then needs 1.5 s to
-// become ready, and calls with a shorter timeout fail.
 func (s *memberSync) ask() {
 	if !loop.IsActive(s.core, s.source) {
 		for m := range s.core.Active() {

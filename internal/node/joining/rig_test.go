@@ -216,6 +216,9 @@ func listOf(id swim.ID) input {
 	return func(r *rig) { r.members.notePage(listPage{from: id, isWhole: true}) }
 }
 
+// feedOf lets a feed arrive that is not the list, such as the answer to an introduction.
+func feedOf(id swim.ID) input { return func(r *rig) { r.members.noteFeed(id, r.now) } }
+
 func lacksTags(id swim.ID, lacks bool) input { return func(r *rig) { r.lacksTags[id] = lacks } }
 
 func lacksProof(has bool) input { return func(r *rig) { r.mayHideCluster = has } }
