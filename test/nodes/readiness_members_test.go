@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -82,21 +83,38 @@ func TestNodeDoesNotRelyOnTheListOfASeedThatIsJoiningItself(t *testing.T) {
 // answer counts against that member's rate limit, so a request for the list must not come too soon.
 func TestIntroductionDoesNotCostTheFirstRequestForTheList(t *testing.T) {
 	t.Parallel()
-	for i := range 10 {
-		nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-			time.Sleep(time.Duration(i) * 37 * time.Millisecond)
-			seed, joiner := parttest.Addr(3), parttest.Addr(4)
-			nodetest.Start(t, network, seed, nodetest.Seeds(parttest.Addr(0)))
-			time.Sleep(2500 * time.Microsecond) // The seed now has the list, but not the maps.
-			cutWhere(network, func(from, to netip.AddrPort) bool {
-				return from.String() == seed && to.String() != joiner
-			})
-			began := time.Now()
-			n := nodetest.Start(t, network, joiner, nodetest.Seeds(seed))
-			nodetest.WantInformed(t, n, nodes)
-			assert.AtMost(t, "the wait", time.Since(began), time.Second)
-		}, nodetest.WithPadding(10))
+	for name, period := range map[string]time.Duration{
+		"the period of the cluster": time.Second,
+		"a much longer period":      30 * time.Second,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPeriod := func(c *selkie.Config) {
+				c.Protocol = swim.Config{Period: period, RoundTrip: 500 * time.Millisecond}
+			}
+			for i := range 10 {
+				nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+					time.Sleep(time.Duration(i) * 37 * time.Millisecond)
+					seed := startSeedWithoutMaps(t, network, parttest.Addr(3), parttest.Addr(4))
+					began := time.Now()
+					n := nodetest.Start(t, network, parttest.Addr(4), seed, withPeriod)
+					nodetest.WantInformed(t, n, nodes)
+					assert.AtMost(t, "the wait", time.Since(began), time.Second)
+				}, nodetest.WithPadding(10))
+			}
+		})
 	}
+}
+
+// startSeedWithoutMaps starts a node that reads the member list, and then reaches only the joiner.
+// It returns the option that makes it a seed.
+func startSeedWithoutMaps(t *testing.T, network *mem.Network, seed, joiner string) func(*selkie.Config) {
+	t.Helper()
+	nodetest.Start(t, network, seed, nodetest.Seeds(parttest.Addr(0)))
+	time.Sleep(2500 * time.Microsecond) // The list takes one round trip, and the maps take three.
+	cutWhere(network, func(from, to netip.AddrPort) bool {
+		return from.String() == seed && to.String() != joiner
+	})
+	return nodetest.Seeds(seed)
 }
 
 func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {

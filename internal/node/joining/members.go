@@ -113,11 +113,14 @@ func (s *memberSync) notePage(page listPage) {
 }
 
 // noteFeed delays the next request until the source can answer it. A member sends an address only
-// one feed in half a period (rule 9.4), and the answer to an introduction counts too.
+// one feed in half a period (rule 9.4), and the answer to an introduction counts too. The delay is
+// at most a round trip, because the source's period may be much shorter than this node's.
 func (s *memberSync) noteFeed(from swim.ID, now swim.Instant) {
-	if from == s.source {
-		s.askAt = max(s.askAt, now.Add(s.core.Config().Period/2))
+	if from != s.source {
+		return
 	}
+	cfg := s.core.Config()
+	s.askAt = max(s.askAt, now.Add(min(cfg.Period/2, cfg.RoundTrip)))
 }
 
 // awaitList begins the wait for the list of the member from which the maps have come, which may be
