@@ -58,9 +58,9 @@ func (r *PlanRun) checkQuiet(live []*Node, before []measure, window time.Duratio
 		bytes += n.Traffic.Bytes - before[i].traffic.Bytes
 		for _, m := range []swim.Message{swim.MessageGossip, swim.MessageBroadcast, swim.MessagePingReq} {
 			sent := s.Sent[m] - was.Sent[m]
-			if m == swim.MessageGossip && s.Unconfirmed > 0 {
+			if m == swim.MessageGossip && (was.Unconfirmed > 0 || s.Unconfirmed > 0) {
 				// A member that only this node holds down is sent the suspicion at each
-				// contact.
+				// contact, until its record expires. That may happen within the window.
 				sent -= min(sent, s.Sent[swim.MessageAnnounce]-was.Sent[swim.MessageAnnounce])
 			}
 			if sent > 0 {
