@@ -246,6 +246,17 @@ func (b *bounds) quietBytes(over time.Duration, added int) float64 {
 	return bytes / over.Seconds()
 }
 
+// loneBytes is the rate that a member may add to quietBytes while it is alone. If it holds streams,
+// it contacts its seeds every two periods, and gets no answer (rule 11.8).
+func (b *bounds) loneBytes(over time.Duration, added int) float64 {
+	if !b.slow.HoldStreams {
+		return 0
+	}
+	const largestAnnounce = 1200
+	rounds := int(over/(2*b.slow.Period)) + 1
+	return float64(rounds*b.slow.AnnounceDown.Num*(largestAnnounce+added)) / over.Seconds()
+}
+
 // gossipsEnough reports whether updates are sent so often, to so many members and in such
 // large packets, that D holds.
 func (b *bounds) gossipsEnough() bool {

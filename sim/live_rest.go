@@ -72,7 +72,11 @@ func (r *PlanRun) checkQuiet(live []*Node, before []measure, window time.Duratio
 		}
 	}
 	rate := float64(bytes) / window.Seconds() / float64(len(live))
-	if most := r.promises.punctual.quietBytes(window, r.plan.Wire.added()); rate > most {
+	most := r.promises.punctual.quietBytes(window, r.plan.Wire.added())
+	if len(live) == 1 {
+		most += r.promises.punctual.loneBytes(window, r.plan.Wire.added())
+	}
+	if rate > most {
 		w.oracle.broken("L8", live[0], live[0].number, "%.0f bytes per member and second within %v without changes, more than %.0f", rate, window, most)
 	}
 }
