@@ -34,6 +34,11 @@ type nodeHistory struct {
 	ties    bool   // its identity ties with the latest earlier one
 	probing rounds
 
+	// firstLife is that of the identity with which the process started. If startedAsEarlier, the
+	// others could not tell it from an earlier one. A renewal changes neither.
+	firstLife        uint32
+	startedAsEarlier bool
+
 	hadNoRecords  bool // The process started without a saved state.
 	lostOwnRecord bool // The process started from a saved state that had lost its own record.
 
@@ -67,6 +72,8 @@ func (c *reporter) began(n *Node, b Boot) {
 	c.endNews(n, NewsCrash, NewsLeave, NewsStart, NewsMetadata)
 	*c.of(n) = nodeHistory{open: c.of(n).open, started: c.w.now, ended: c.of(n).ended, newest: c.of(n).newest, life: self.ID.Life, raised: c.w.now}
 	c.of(n).noteLife(self.ID.Life)
+	c.of(n).firstLife = self.ID.Life
+	c.of(n).startedAsEarlier = c.of(n).reused || c.of(n).ties
 	c.of(n).hadNoRecords = len(b.Known) == 0
 	c.of(n).lostOwnRecord = b.lostOwnRecord
 	c.begin(n, NewsStart, pendingNews{life: self.ID.Life}, func(*Node) bool { return true })
