@@ -118,7 +118,7 @@ func (c *reporter) noteRestart(n *Node) {
 	p, w, last := c.promises, c.w, c.episode
 	quick := c.expects("L18") && len(last.killed) == 1 && last.killed[0] == n && w.now.Sub(last.began) <= p.quickRestart(w.hasOlder())
 	c.disturb()
-	if c.restarted = nil; quick {
+	if c.restarted = nil; quick && p.spreadsRestarts() {
 		p.checked("L18")
 		c.restarted = c.episode
 		c.episode.killed = last.killed
@@ -196,4 +196,10 @@ func (p *promises) quickRestart(withOlder bool) time.Duration {
 		limit = cfg.RoundTrip
 	}
 	return min(limit, cfg.LongestPause/2) - 4*p.delay
+}
+
+// spreadsRestarts reports whether a member has a way to learn of a restart within the grace: by
+// gossip, or by the answer to its final notice, which has a quarter of a round trip (rule 11.4).
+func (p *promises) spreadsRestarts() bool {
+	return p.bounds.gossipsEnough() || 2*p.delay <= p.bounds.slow.RoundTrip/4
 }
