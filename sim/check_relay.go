@@ -134,7 +134,8 @@ func (o *oracle) checkPingToAsker(n *Node, h *swim.Header[ID]) {
 	}
 }
 
-// noteRelayAck records that the target of a relayed probe has answered.
+// noteRelayAck records that the target of a relayed probe has answered, and that the relay has
+// accepted the packet.
 func (s *observed) noteRelayAck(h *swim.Header[ID]) {
 	for i := range s.relays {
 		if r := &s.relays[i]; r.asker == h.About && r.target == h.Src && r.number == h.Number {
