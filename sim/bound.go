@@ -230,13 +230,16 @@ func (b *bounds) agree() time.Duration {
 	return sum
 }
 
+// largestAnnounce is the size to which an announce is padded at most, before it is sealed.
+const largestAnnounce = 1200
+
 // quietBytes is B of L8, the highest average rate of bytes per member while nothing
 // changes. A probe is a ping and an ack. An announce is answered by a feed. Each task may
 // run once more than its period says. The rate does not depend on the number of members.
 // Sealing adds some bytes to each packet.
 func (b *bounds) quietBytes(over time.Duration, added int) float64 {
 	often := func(every time.Duration) float64 { return float64(over/every + 1) }
-	answered := float64(2 * (max(1200, b.slow.MaxPacket) + added))
+	answered := float64(2 * (max(largestAnnounce, b.slow.MaxPacket) + added))
 	bytes := often(b.slow.Period) * 2 * float64(codec.MaxHeader()+codec.MaxUpdate()+added)
 	for _, t := range []swim.Task{b.slow.Announce, b.slow.AnnounceDown} {
 		if t.Every != swim.Off {
@@ -246,13 +249,12 @@ func (b *bounds) quietBytes(over time.Duration, added int) float64 {
 	return bytes / over.Seconds()
 }
 
-// loneBytes is the rate that a member may add to quietBytes while it is alone. If it holds streams,
-// it contacts its seeds every two periods, and gets no answer (rule 11.8).
+// loneBytes is the rate that a member may add to quietBytes while it is alone and a seed is gone.
+// If it holds streams, it contacts its seeds every two periods, and gets no answer (rule 11.8).
 func (b *bounds) loneBytes(over time.Duration, added int) float64 {
 	if !b.slow.HoldStreams {
 		return 0
 	}
-	const largestAnnounce = 1200
 	rounds := int(over/(2*b.slow.Period)) + 1
 	return float64(rounds*b.slow.AnnounceDown.Num*(largestAnnounce+added)) / over.Seconds()
 }

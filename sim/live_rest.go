@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -38,14 +39,24 @@ func (r *PlanRun) checkRest(live []*Node) {
 type measure struct {
 	traffic Traffic
 	stats   swim.Stats
+	// missesSeed is true if one of the node's seeds is down or has left.
+	missesSeed bool
 }
 
 func (r *PlanRun) measure(live []*Node) []measure {
 	var all []measure
 	for _, n := range live {
-		all = append(all, measure{n.Traffic, n.core.Stats()})
+		all = append(all, measure{n.Traffic, n.core.Stats(), n.missesSeed()})
 	}
 	return all
+}
+
+// missesSeed reports whether the node has a record of a seed that is down or has left.
+func (n *Node) missesSeed() bool {
+	return slices.ContainsFunc(n.Seeds, func(seed uint32) bool {
+		member, known := n.core.Member(seed)
+		return known && (member.State == swim.Down || member.State == swim.Left)
+	})
 }
 
 // checkQuiet checks L8: without changes there is no gossip, and the traffic does not
@@ -73,7 +84,7 @@ func (r *PlanRun) checkQuiet(live []*Node, before []measure, window time.Duratio
 	}
 	rate := float64(bytes) / window.Seconds() / float64(len(live))
 	most := r.promises.punctual.quietBytes(window, r.plan.Wire.added())
-	if len(live) == 1 {
+	if len(live) == 1 && before[0].missesSeed {
 		most += r.promises.punctual.loneBytes(window, r.plan.Wire.added())
 	}
 	if rate > most {
