@@ -65,8 +65,8 @@ compat:
 	cd memberlist/compat && GOWORK=off go run . && GOWORK=off go test -count 1 .
 
 .PHONY: upgrade
-upgrade: ## Compare with the latest release, or RELEASE, and upgrade a cluster of real agents; needs the git history
-	.ci/compat $(if $(RELEASE),-release $(RELEASE))
+upgrade: ## Compare with the latest release, and upgrade a cluster of real agents; needs the git history
+	.ci/compat
 
 .PHONY: wine arm64
 # Run the demo and the tests for Windows under wine.

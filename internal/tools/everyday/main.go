@@ -21,7 +21,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -96,19 +95,10 @@ func run(ctx context.Context, choice, only string, stdout, progress io.Writer) e
 	return errors.Join(err, theirErr)
 }
 
-// buildTags leaves the callers out of the probe if a tree is older than package selkiehttp.
-func buildTags(tree baseline.Tree) string {
-	_, err := os.Stat(filepath.Join(tree.Dir, "selkiehttp"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return "noselkiehttp"
-	}
-	return ""
-}
-
 // measure builds and runs the probe of a tree. After an error it still returns the figures that it
 // has.
 func measure(ctx context.Context, tree baseline.Tree, binary, only string) (figures []figure, err error) {
-	err = tree.Build(ctx, probeDir, binary, "test", "-c", "-vet=off", "-tags="+buildTags(tree))
+	err = tree.Build(ctx, probeDir, binary, "test", "-c", "-vet=off")
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the probe against %s: %w", tree.Name, err)
 	}

@@ -28,7 +28,7 @@ func buildProbes(ctx context.Context, dir, choice string, progress io.Writer) (r
 		return release, current, context.Cause(ctx)
 	}
 	if err != nil {
-		return release, current, fmt.Errorf("cannot build the probe, which needs release 0.2 or later, against %s: %w", release.name, err)
+		return release, current, fmt.Errorf("cannot build the probe against %s: %w", release.name, err)
 	}
 	return release, current, currentTree.Build(ctx, probeDir, current.path, "build")
 }

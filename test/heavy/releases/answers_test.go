@@ -3,7 +3,6 @@ package releases
 import (
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -119,15 +118,6 @@ func (r *tour) look(other *Agent) {
 func (r *tour) lead() {
 	r.call("GET /api/v1/leader", "", nil) // while there is no group
 	r.call("POST /api/v1/leader/found", "", Object{"voters": []string{r.agent.Name}})
-	// Releases up to 0.10 may still deny that there is a group.
-	Eventually(r.t, func() error {
-		var status struct{ Unavailable string }
-		assert.Must(r.t, r.agent.Get("/api/v1/leader", &status))
-		if status.Unavailable != "" {
-			return errors.New(status.Unavailable)
-		}
-		return nil
-	})
 	r.call("GET /api/v1/leader", "", nil) // while the group is new
 	r.call("POST /api/v1/leases/{name...}", "", Object{"holder": "tour", "wait": true, "timeout_seconds": 60})
 	r.call("GET /api/v1/leader", "", nil)

@@ -36,7 +36,7 @@ func guard[M ~map[string]V, V any](t *testing.T, aspect string, read func(*testi
 	defer subtests.Wait()
 	hasRead := make(chan struct{})
 	defer close(hasRead) // also after a failure
-	for _, release := range chosenReleases() {
+	for _, release := range Releases {
 		subtests.Go(func() {
 			t.Run(release.Name, func(t *testing.T) {
 				old := read(t, release)

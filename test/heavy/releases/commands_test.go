@@ -20,10 +20,7 @@ var hiddenCommands = []string{"man"}
 // commands returns the flags of each command, as its help lists them.
 func commands(t *testing.T, v *Version) map[string]names {
 	found := make(map[string]names)
-	fullHelp := []string{"help"}
-	if strings.Contains(v.Run(t, "--help"), "selkie help --all") { // up to release 0.4, the help had only one form
-		fullHelp = append(fullHelp, "--all")
-	}
+	fullHelp := []string{"help", "--all"}
 	var visit func(command string)
 	visit = func(command string) {
 		help := v.Run(t, slices.Concat(fullHelp, strings.Fields(command)[1:])...)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -37,8 +36,7 @@ func tlsFlags(t *testing.T) []string {
 }
 
 func TestServicesAndDrainSurviveAnUpgradeAndADowngrade(t *testing.T) {
-	releases := slices.DeleteFunc(chosenReleases(), func(v *Version) bool { return v.NoServices })
-	withPeersAmong(t, releases, func(t *testing.T, release *Version) {
+	withEachPeer(t, func(t *testing.T, release *Version) {
 		for name, flags := range map[string][]string{"udp": nil, "tls": tlsFlags(t)} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -3,7 +3,6 @@ package releases
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -15,8 +14,7 @@ const leasePath = "/api/v1/leases/job"
 // Each voter is replaced while the other two are the majority, so every mix of the versions has to
 // renew the lease.
 func TestLeaseSurvivesAnUpgradeAndADowngrade(t *testing.T) {
-	releases := slices.DeleteFunc(chosenReleases(), func(v *Version) bool { return v.NoLeases })
-	withPeersAmong(t, releases, func(t *testing.T, release *Version) {
+	withEachPeer(t, func(t *testing.T, release *Version) {
 		c := NewCluster(t)
 		for range 3 {
 			c.Add(release, "--voters=agent0,agent1,agent2", "--lease-ttl=30s") // the lease outlasts a slow restart

@@ -19,14 +19,7 @@ func TestMetricsAreKept(t *testing.T) { guard(t, "metrics", metrics, lost) }
 func metrics(t *testing.T, v *Version) names {
 	found := make(names)
 	c := NewCluster(t)
-	var flags []string
-	if !v.NoServices {
-		flags = append(flags, "--service=web=8080", "--check=web=exec=true", "--dns", c.ip+":8653")
-	}
-	if !v.NoLeases {
-		flags = append(flags, "--may-vote")
-	}
-	a := c.Add(v, flags...)
+	a := c.Add(v, "--service=web=8080", "--check=web=exec=true", "--dns", c.ip+":8653", "--may-vote")
 	scrape(t, a, found, true)
 	c.Add(v)
 	c.Join()

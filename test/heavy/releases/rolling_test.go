@@ -10,20 +10,13 @@ import (
 
 // withEachPeer runs a test with each release that can be in one cluster with the working tree.
 func withEachPeer(t *testing.T, test func(t *testing.T, release *Version)) {
-	withPeersAmong(t, chosenReleases(), test)
-}
-
-// withPeersAmong is withEachPeer for some of the releases.
-func withPeersAmong(t *testing.T, releases []*Version, test func(t *testing.T, release *Version)) {
 	t.Parallel()
-	for _, release := range releases {
-		if !release.OtherWire {
-			t.Run(release.Name, func(t *testing.T) {
-				t.Parallel()
-				Current.prepare(t) // not while agents are running
-				test(t, release)
-			})
-		}
+	for _, release := range Releases {
+		t.Run(release.Name, func(t *testing.T) {
+			t.Parallel()
+			Current.prepare(t) // not while agents are running
+			test(t, release)
+		})
 	}
 }
 

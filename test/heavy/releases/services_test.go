@@ -129,9 +129,6 @@ func TestOlderMembersSeeOneHealthyInstanceAndReportNoProblem(t *testing.T) {
 		Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8081", "--failure=full")
 		Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8082")
 		awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8081 full selkie.service.web:0.0.0.0:8082")
-		if release.NoServices {
-			return
-		}
 		var offers []struct{ Addr string }
 		assert.Must(t, older.Get("/api/v1/services/web", &offers))
 		assert.Equal(t, "endpoints", fmt.Sprint(offers), "[{"+c.ip+":8082}]")

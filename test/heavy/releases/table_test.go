@@ -27,7 +27,7 @@ func TestAgentsAnswerAsBeforeInEachSituation(t *testing.T) {
 	if _, err := exec.LookPath("dig"); err != nil {
 		t.Skip(err)
 	}
-	release := chosen[len(chosen)-1]
+	release := Releases[len(Releases)-1]
 	release.prepare(t)
 	Current.prepare(t)
 	tables := observeAll(t, release, Current)

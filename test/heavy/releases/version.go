@@ -19,18 +19,9 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// Releases has every release, by its tag or commit.
+// Releases has the release with which the working tree must be compatible, by its tag or commit.
 var Releases = []*Version{
-	{Name: "b2bd704", OtherWire: true, NoServices: true, NoFirstKey: true, NoLeases: true}, // 0.1.0
-	{Name: "dc9418c", NoServices: true, NoFirstKey: true, NoLeases: true},                  // 0.2.0
-	{Name: "8c47db0", NoFirstKey: true, NoLeases: true},                                    // 0.3.0
-	{Name: "0f4ac4ff"}, // 0.4.0
-	{Name: "78efd21d"}, // 0.5.0
-	{Name: "5addad0a"}, // 0.6.0
-	{Name: "f488dd33"}, // 0.7.0
-	{Name: "10905273"}, // 0.8.0
-	{Name: "14a4973b"}, // 0.9.0
-	{Name: "70f9b73d"}, // 0.10.0
+	{Name: "99780154"}, // 0.11.0
 }
 
 // Current is the working tree, with changes that are not committed.
@@ -43,11 +34,7 @@ const repository = "../../.."
 
 // A Version is a state of the source. It is built once, at its first use.
 type Version struct {
-	Name       string
-	OtherWire  bool // its agents cannot join those of the working tree
-	NoServices bool // its agents have no services, drains or TLS
-	NoFirstKey bool // its agents cannot get a key while their cluster runs
-	NoLeases   bool // its agents cannot vote on leases or serve them
+	Name string
 
 	once        sync.Once
 	dir, binary string

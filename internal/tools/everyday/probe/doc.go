@@ -3,7 +3,6 @@
 //
 // Its tests check the fixed bounds in a few of the conditions. With -print they measure all
 // conditions instead, for the command everyday, which builds the probe against the working tree and
-// against a release. It may therefore import only the public API of release 0.4, and the packages
-// that this command copies. The files that the build tag noselkiehttp leaves out may use the API of
-// release 0.5.
+// against a release. It may therefore import only the public API of the latest release, and the
+// packages that this command copies.
 package probe

@@ -1,5 +1,3 @@
-//go:build !noselkiehttp
-
 package probe
 
 import (
