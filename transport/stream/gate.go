@@ -25,15 +25,6 @@ type Stats struct {
 	Refused        uint64 // strangers that were closed because there were too many
 	RefusedTrusted uint64 // calls of Trust that failed because too many were trusted
 	Errors         uint64 // errors of the socket
-
-	// RefusedConns is the part of Refused that is due to Limits.Conns.
-	//
-	// Deprecated: Use Refused.
-	RefusedConns uint64
-	// RefusedSource is the part of Refused that is due to Limits.PerSource.
-	//
-	// Deprecated: Use Refused.
-	RefusedSource uint64
 }
 
 // A pass is a connection in the gate. The mutex of the gate guards its standing.
@@ -83,11 +74,6 @@ func (g *gate) enter(socket net.Conn) *pass {
 func (g *gate) admit(p *pass, addr netip.Addr) (out *pass) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.exceedsPerSource(addr) {
-		g.stats.Refused++
-		g.stats.RefusedSource++
-		return p
-	}
 	p.preferred = g.prefer != nil && g.prefer(addr)
 	g.strangers = append(g.strangers, p)
 	g.sources[p.source]++
@@ -96,7 +82,6 @@ func (g *gate) admit(p *pass, addr netip.Addr) (out *pass) {
 		out.forgetStranger()
 		out.is = gone
 		g.stats.Refused++
-		g.stats.RefusedConns++
 	}
 	if out != p {
 		g.stats.Accepted++

@@ -49,7 +49,7 @@ func TestTheSourceWithTheMostMakesWay(t *testing.T) {
 		if !first.closed || second.closed || third.closed || other.closed {
 			t.Errorf("%s: closed are %t, %t, %t and another one's %t; the oldest has to go", name, first.closed, second.closed, third.closed, other.closed)
 		}
-		if want := (Stats{Accepted: 4, Refused: 1, RefusedConns: 1}); g.stats != want {
+		if want := (Stats{Accepted: 4, Refused: 1}); g.stats != want {
 			t.Errorf("%s: counted %+v, want %+v", name, g.stats, want)
 		}
 	}

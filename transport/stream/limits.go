@@ -15,12 +15,6 @@ type Limits struct {
 	// MinRate is the lowest average rate of a trusted connection in bytes per second, 16 KiB by
 	// default.
 	MinRate int
-
-	// PerSource is how many connections that are not trusted yet may come from one IP address. More
-	// are refused. By default there is no such limit.
-	//
-	// Deprecated: When Conns is reached, the source with the most connections already loses one.
-	PerSource int
 }
 
 // withDefaults returns the limits with all defaults.

@@ -153,7 +153,7 @@ func TestANewStrangerTakesThePlaceOfTheOldest(t *testing.T) {
 	}
 	write(t, ours, "still here")
 	wantRead(t, second, "still here")
-	if want := (stream.Stats{Accepted: 3, Refused: 1, RefusedConns: 1}); l.Stats() != want {
+	if want := (stream.Stats{Accepted: 3, Refused: 1}); l.Stats() != want {
 		t.Errorf("counted %+v, want %+v", l.Stats(), want)
 	}
 }

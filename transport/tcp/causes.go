@@ -22,7 +22,7 @@ const (
 	outOfDate
 	wrongUsage
 	otherCause
-	revoked // release 0.3 reads it as otherCause
+	revoked
 	numCauses
 )
 
