@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/api"
@@ -19,8 +18,7 @@ import (
 // full or the member has reached its rate of writes; in the second case, send the rest after a
 // pause. If no answer has arrived, more may have been applied than it returns.
 //
-// Unless syncTimeout is zero, it then waits for at most that long as [Client.WriteSync] does. The
-// error wraps [errors.ErrUnsupported] if the agent is older than release 0.9, which writes nothing.
+// Unless syncTimeout is zero, it then waits for at most that long as [Client.WriteSync] does.
 func (c *Client) WriteBatch(ctx context.Context, name string, entries []Entry, syncTimeout time.Duration) (applied int, err error) {
 	path, err := mapPath(name)
 	if err != nil {
@@ -43,10 +41,6 @@ func (c *Client) WriteBatch(ctx context.Context, name string, entries []Entry, s
 	}
 	if failed, ok := errors.AsType[batchError](err); ok {
 		return min(max(failed.applied, 0), len(entries)), failed.refusal
-	}
-	lacksRoute := []int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed}
-	if refusal, ok := errors.AsType[*Error](err); ok && slices.Contains(lacksRoute, refusal.Status) {
-		return 0, fmt.Errorf("client: the agent takes no batches: %w: %w", errors.ErrUnsupported, refusal)
 	}
 	return 0, err
 }

@@ -3,10 +3,6 @@
 //
 // Names, tags, payloads and reasons come from other members and are returned as they are. Escape
 // them before you print them to a terminal.
-//
-// An older agent rejects unsupported requests with the status 400, 404, 405 or 501, and leaves
-// newer fields empty. With an agent of release 0.4, [Client.WatchServices] ends after the first
-// list.
 package client
 
 import (

@@ -63,12 +63,6 @@ func TestStreamThatBreaksOffIsAnError(t *testing.T) {
 	}
 }
 
-func TestWriteThatAnOldAgentDidNotSyncIsAnError(t *testing.T) {
-	if err := answering(t, http.StatusOK, "{}").WriteSync(t.Context(), "m", Entry{Key: "a"}, 0); !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestKeyIsNotSentOverTCP(t *testing.T) {
 	if _, err := answering(t, http.StatusOK, "{}").AddKey(t.Context(), selkie.NewKey()); err == nil {
 		t.Error("it was sent")

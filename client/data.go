@@ -104,8 +104,7 @@ func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 }
 
 // WriteSync is [Client.Write] followed by [selkie.Node.Sync]. The timeout is at most an hour, and
-// zero means 10 seconds. If it expires, the status is 504. The error wraps [errors.ErrUnsupported]
-// if an agent is too old to wait. In both cases the write is not undone.
+// zero means 10 seconds. If it expires, the status is 504. The write is not undone.
 func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout time.Duration) error {
 	req := writeOf(e)
 	req.Sync = true
@@ -113,7 +112,7 @@ func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout ti
 	var written api.Written
 	err := c.write(ctx, name, req, &written)
 	if err == nil && !written.Synced {
-		return fmt.Errorf("client: written, but the agent does not wait for a sync: %w", errors.ErrUnsupported)
+		return fmt.Errorf("client: written, but the agent has not confirmed the sync: %w", errors.ErrUnsupported)
 	}
 	return err
 }
@@ -123,7 +122,7 @@ func writeOf(e Entry) api.WriteRequest {
 		return api.WriteRequest{Key: e.Key, KeyBytes: e.KeyBytes, Deleted: true}
 	}
 	if e.Value == nil && e.ValueText != nil {
-		e.Value = []byte(*e.ValueText) // An agent of release 0.2 would ignore the text.
+		e.Value = []byte(*e.ValueText)
 	}
 	return api.WriteRequest{Key: e.Key, KeyBytes: e.KeyBytes, Value: e.Value}
 }

@@ -2,11 +2,7 @@ package client
 
 import (
 	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 )
@@ -37,22 +33,5 @@ func TestOnlyAnAnswerWithATokenAndATimeIsAGrant(t *testing.T) {
 		if got != want || (err == nil) != (want != Grant{}) {
 			t.Errorf("%s: got %v, %v", body, got, err)
 		}
-	}
-}
-
-func TestGracefulClaimIsGrantedByAnOlderAgent(t *testing.T) {
-	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "graceful") {
-			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprint(w, `{"error":"invalid request: the field graceful is not known: the fields are holder, secret"}`)
-			return
-		}
-		fmt.Fprint(w, `{"token":7,"valid_seconds":4}`)
-	}))
-	defer agent.Close()
-	grant, err := mustNew(t, agent.URL).AcquireClaim(t.Context(), Claim{Lease: "job", Holder: "me", Graceful: true}, 0)
-	if grant.Token != 7 || err != nil {
-		t.Errorf("got %v, %v", grant, err)
 	}
 }

@@ -1,7 +1,5 @@
 package client
 
-import "encoding/json"
-
 // Stats are the counters and sizes of a member. [selkie.Stats] and [swim.Stats] explain them. Drops
 // and Refused count packets by reason, and MessagesSent and MessagesReceived by their type in the
 // protocol.
@@ -46,13 +44,4 @@ type Stats struct {
 	Refused          map[string]uint64 `json:"refused"`
 	MessagesSent     map[string]uint64 `json:"messages_sent"`
 	MessagesReceived map[string]uint64 `json:"messages_received"`
-}
-
-// MarshalJSON returns the answer of GET /api/v1/stats.
-func (s Stats) MarshalJSON() ([]byte, error) {
-	type fields Stats
-	return json.Marshal(struct {
-		fields
-		LoneVerdicts uint64 `json:"lone_verdicts"` // This is the deprecated name of unconfirmed_downs.
-	}{fields(s), s.UnconfirmedDowns})
 }

@@ -63,14 +63,13 @@ type selfFields Self
 
 type selfJSON struct {
 	selfFields
-	Sealed        bool    `json:"sealed"` // This is the deprecated name of encrypted.
 	UptimeText    string  `json:"uptime"`
 	UptimeSeconds float64 `json:"uptime_seconds"`
 }
 
 // MarshalJSON returns the answer of GET /api/v1/self.
 func (s Self) MarshalJSON() ([]byte, error) {
-	return api.Merge(s.Member, selfJSON{selfFields(s), s.Encrypted, s.Uptime.Round(time.Second).String(), s.Uptime.Seconds()})
+	return api.Merge(s.Member, selfJSON{selfFields(s), s.Uptime.Round(time.Second).String(), s.Uptime.Seconds()})
 }
 
 // UnmarshalJSON reads what MarshalJSON returns.
@@ -80,7 +79,6 @@ func (s *Self) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	*s = Self(j.selfFields)
-	s.Encrypted = j.Encrypted || j.Sealed
 	s.Uptime = duration(j.UptimeSeconds)
 	return nil
 }

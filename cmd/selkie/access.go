@@ -34,8 +34,8 @@ func (a *app) accessCommand() *cobra.Command {
 the same single key, trust the same CAs, and have the same revocations. With --refuses-key or
 --refuses-cert, it checks that every member refuses whoever has that key or certificate.
 
-The exit code is 5 if that is not so, or if it is unknown for a member that is down, has left,
-does not answer or is too old. For one that is gone for good, use 'selkie remove' and then
+The exit code is 5 if that is not so, or if it is unknown for a member that is down, has left
+or does not answer. For one that is gone for good, use 'selkie remove' and then
 --ignore-left.`,
 		Example: `  selkie access --members 3 --refuses-key 119bec56
   selkie access --refuses-cert stolen.pem
@@ -104,7 +104,7 @@ func fillAccessRequest(request *api.AccessRequest, keys, files []string) error {
 func (a *app) access(ctx context.Context, request api.AccessRequest, timeout time.Duration) error {
 	var report access.Report
 	err := a.tell(ctx, timeout+answerTime, func(c *client.Client, ctx context.Context) error {
-		return tooOld(ctx, c, c.Call(ctx, http.MethodPost, "/api/v1/access", request, &report), "to ask other members whom they admit: upgrade it")
+		return c.Call(ctx, http.MethodPost, "/api/v1/access", request, &report)
 	})
 	if err != nil {
 		return err

@@ -91,9 +91,6 @@ func (a *app) readPacket(ctx context.Context, arg string) ([]byte, error) {
 	if data, ok := parseHex(input); ok && len(data) > 0 {
 		return data, nil
 	}
-	if data, ok := parseHex(leadingDigits(input)); ok && len(data) > 0 {
-		return data, nil
-	}
 	return input, nil
 }
 

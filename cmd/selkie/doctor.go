@@ -70,8 +70,8 @@ func (a *app) doctor(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// gatherView replaces the evidence with what the agent itself knows. A program that embeds a node,
-// or an older agent, lacks some routes.
+// gatherView replaces the evidence with what the agent itself knows. A program that embeds a node
+// lacks some routes.
 func gatherView(ctx context.Context, c *client.Client, e *doctor.Evidence) (err error) {
 	*e = doctor.Evidence{}
 	if e.Self, err = c.Self(ctx); err != nil {
@@ -187,7 +187,7 @@ func surveyAll(ctx context.Context, c *client.Client, timeout time.Duration) (an
 		if survey, ok := inspect.ParseSurvey(r.Payload); ok {
 			answer.Survey = survey
 		} else if r.Error == "" {
-			answer.Error = "it is a program on an older selkie, which does not answer this"
+			answer.Error = "its answer is no survey"
 		}
 		answers = append(answers, answer)
 	}

@@ -44,9 +44,6 @@ drained, and the exit code is 1.`,
 	return a.talks(c)
 }
 
-// forServiceDrains is what an agent without their routes is too old for.
-const forServiceDrains = "for --service: upgrade it"
-
 // drainTargets returns the distinct values of --service. Without any, it returns the empty name,
 // which stands for the whole agent.
 func drainTargets(services []string) ([]string, error) {
@@ -67,7 +64,7 @@ func (a *app) tellEach(ctx context.Context, targets []string, call func(context.
 	for _, target := range targets {
 		err := a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error { return call(ctx, c, target) })
 		if failures = append(failures, err); errors.As(err, new(*exit.Error)) {
-			break // the agent is unreachable or too old, or needs another token
+			break // the agent is unreachable, or needs another token
 		}
 	}
 	return errors.Join(failures...)
@@ -100,10 +97,10 @@ func (a *app) drain(ctx context.Context, targets []string, reason string) error 
 func requestDrain(ctx context.Context, c *client.Client, service, reason string) (outcome string, isSaved bool, err error) {
 	if service != "" {
 		isSaved, err = c.DrainService(ctx, service, reason)
-		return service + " is " + servicetag.DrainFailure(reason), isSaved, tooOld(ctx, c, err, forServiceDrains)
+		return service + " is " + servicetag.DrainFailure(reason), isSaved, err
 	}
 	self, isSaved, err := c.Drain(ctx, reason)
-	return describe.Called(describe.Ref(self)) + " is " + describe.Drain(self), isSaved, tooOld(ctx, c, err, forServices)
+	return describe.Called(describe.Ref(self)) + " is " + describe.Drain(self), isSaved, err
 }
 
 // checkReason refuses a reason that was probably meant as what to drain, which is how other tools

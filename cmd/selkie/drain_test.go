@@ -15,19 +15,6 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-func TestCommandsForServicesSayThatAnAgentIsTooOld(t *testing.T) {
-	h := admin.New(nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1"), admin.Options{})
-	old := http.NewServeMux()
-	old.Handle("/api/v1/self", h)
-	for want, h := range map[string]http.Handler{"too old for services and drains": old, "below another path": http.NotFoundHandler()} {
-		for _, name := range []string{"services", "drain", "resume"} {
-			if code, _, said := commandsFor(t, h)(name); code != exit.Failed || !strings.Contains(said, want) {
-				t.Errorf("%s: exit code %d, want %q: %s", name, code, want, said)
-			}
-		}
-	}
-}
-
 func TestResumeDoesNotSucceedIfTheMemberLeavesMeanwhile(t *testing.T) {
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
 	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:80"), Failure: "cold"}), "")

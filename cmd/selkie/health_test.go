@@ -71,7 +71,7 @@ var clusterFaults = []fault{
 	{name: "a service on a dead member", level: concern.Outage, headline: "shop has no usable", cause: func(t *testing.T, a, _, c *selkie.Node) {
 		t.Helper()
 		assert.Must(t, c.Offer(shop("")))
-		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return len(n.Endpoints("shop")) == 1 })
+		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return len(nodetest.Usable(n, "shop")) == 1 })
 		assert.Must(t, c.Close())
 	}},
 	{name: "all others dead", level: concern.Outage, headline: "a reaches no other member", cause: func(t *testing.T, _, b, c *selkie.Node) {

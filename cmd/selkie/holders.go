@@ -39,7 +39,7 @@ The command returns when the lease has ended. It exits with 3 if the lease was f
 func (a *app) evict(ctx context.Context, lease string) error {
 	evicted, err := ask(ctx, a, evictTime, func(c *client.Client, ctx context.Context) (client.Holder, error) {
 		evicted, err := c.Evict(ctx, lease)
-		return evicted, tooOld(ctx, c, asUsage(err), "to evict a holder: upgrade it")
+		return evicted, asUsage(err)
 	})
 	switch {
 	case err != nil:
@@ -122,9 +122,6 @@ func (a *app) watchLeases(ctx context.Context, name string, reconnect bool, coun
 func explainingHolders(stream iter.Seq2[client.Holders, error]) iter.Seq2[client.Holders, error] {
 	return func(yield func(client.Holders, error) bool) {
 		stream(func(list client.Holders, err error) bool {
-			if slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusTemporaryRedirect}, statusOfRefusal(err)) {
-				err = exit.Errorf(exit.Failed, "the agent is too old to watch leases: upgrade it")
-			}
 			return yield(list, asUsage(err))
 		})
 	}

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"time"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/chans"
@@ -14,24 +14,21 @@ import (
 
 const incompleteWarning = "this agent has not found its cluster or is still copying from it, so there may be more than it lists"
 
-// incompletenessOf says why an agent does not know its cluster. It is empty if the agent does.
-func incompletenessOf(self client.Self) string {
-	if self.Incomplete != "" || self.Members["alive"] > 1 {
-		return self.Incomplete
-	}
-	for _, p := range self.Problems {
-		if p.Kind == string(selkie.ProblemNoSeed) { // An agent of release 0.5 has only the problem.
-			return p.Text
-		}
-	}
-	return ""
+// oldestRelease is the minor version of the oldest agent that the commands support.
+const oldestRelease = 11
+
+// isTooOld reports whether an agent runs an unsupported release. Other programs may not know theirs.
+func isTooOld(self client.Self) bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(self.Version, "v%d.%d", &major, &minor) // Both stay 0 for an untagged build before 0.8.
+	return self.Profile != "" && major == 0 && minor < oldestRelease
 }
 
 // whyIncomplete asks the agent why it does not know its cluster. It ignores errors, which the next
 // request reports.
 func (a *app) whyIncomplete(ctx context.Context) string {
 	self, _ := ask(ctx, a, answerTime, (*client.Client).Self)
-	return incompletenessOf(self)
+	return self.Incomplete
 }
 
 func (a *app) warnIfIncomplete(ctx context.Context) {

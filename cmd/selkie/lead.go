@@ -76,8 +76,6 @@ It is 75 if the lease was lost, and 126 or 127 if the command cannot be run or f
 			if err != nil {
 				return exit.Errorf(exit.Usage, "--service %w", err)
 			}
-			// The secret is part of the holder, and not a field of its own, so that an agent of
-			// release 0.4 passes it on.
 			claim := client.Claim{Lease: args[0], Holder: leader.WithSecret(newHolder(), rand.Text()), Services: offered, TTL: ttl}
 			claim.Graceful = lead.CanAskToStop && len(offered) > 0
 			return lead.Run(c.Context(), &agentLease{app: a, claim: claim}, args[1:], options, a.say)
@@ -179,14 +177,8 @@ func (l *agentLease) explain(ctx context.Context, r *remote, err error) error {
 		return &lead.Refusal{
 			Held: status == http.StatusConflict, Evicted: status == http.StatusGone, Busy: status == http.StatusTooManyRequests, Reason: explained.Error(),
 		}
-	case status == http.StatusBadRequest && strings.Contains(err.Error(), "services is not known"):
-		return exit.Errorf(exit.Failed, "the agent is too old for --service: upgrade it")
-	case status == http.StatusBadRequest && strings.Contains(err.Error(), "ttl_seconds is not known"):
-		return exit.Errorf(exit.Failed, "the agent is too old for --ttl: upgrade it")
 	case status == http.StatusBadRequest:
 		return exit.Errorf(exit.Usage, "%w", explained)
-	case status == http.StatusNotFound:
-		return r.explain(ctx, tooOld(ctx, r.Client, err, "for leases"))
 	case status == http.StatusUnauthorized && r.tokenFile == nil:
 		return explained
 	case l.answered:

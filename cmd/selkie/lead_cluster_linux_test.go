@@ -23,13 +23,12 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
-// The agents of a leaseCluster are called a to f. The first three vote.
+// The agents of a leaseCluster are called a to e. The first three vote.
 const (
 	leaseVoters = 3
 	calmAgent   = 3 // no fault is aimed at it
 	victimAgent = 4
 	leaseAgents = 5
-	oldAgent    = 5 // it runs if SELKIE_BASELINE names the binary of a release without leases
 )
 
 // leaseDNS is where each agent answers DNS, in its own network namespace.
@@ -88,12 +87,7 @@ func (c *leaseCluster) run(i int, cmd *exec.Cmd) *daemon {
 func (c *leaseCluster) startAgent(i int) {
 	c.t.Helper()
 	cmd := c.selkie("agent", "--name", agentName(i), "--bind", netns.Host(i).String(), "--key-file", "key", "--admin", c.admin(i),
-		"--data-dir", c.dataDir(i), "--join", netns.Host(0).String(), "--join", netns.Host(1).String())
-	if i == oldAgent {
-		cmd.Path = os.Getenv("SELKIE_BASELINE")
-	} else {
-		cmd.Args = append(cmd.Args, "--voters", "a,b,c", "--dns", leaseDNS)
-	}
+		"--data-dir", c.dataDir(i), "--join", netns.Host(0).String(), "--join", netns.Host(1).String(), "--voters", "a,b,c", "--dns", leaseDNS)
 	c.agents[i] = c.run(i, cmd)
 	c.agents[i].serves()
 }
@@ -103,9 +97,6 @@ func (c *leaseCluster) start() *ledger {
 	c.t.Helper()
 	for i := range leaseAgents {
 		c.startAgent(i)
-	}
-	if os.Getenv("SELKIE_BASELINE") != "" {
-		c.startAgent(oldAgent)
 	}
 	return c.hold(calmAgent)
 }

@@ -12,9 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -40,9 +38,6 @@ func TestOneCommandRunsAtATimeUnderRealFaults(t *testing.T) {
 		t.Logf("a step took %v", time.Since(began).Round(time.Second/10))
 	}
 	outlast(steady)
-	if c.agents[oldAgent] != nil {
-		wantOldAgentUndisturbed(t, c)
-	}
 }
 
 func killProcesses(t *testing.T, c *leaseCluster) {
@@ -156,15 +151,4 @@ func fillDisk(t *testing.T, c *leaseCluster) {
 	began := time.Now()
 	l.holder.Signal(syscall.SIGUSR1)
 	assert.AtMost(t, "the takeover beside a full disk", l.takeover(began), releaseLimit)
-}
-
-func wantOldAgentUndisturbed(t *testing.T, c *leaseCluster) {
-	members, err := c.api(oldAgent).Members(t.Context())
-	assert.Must(t, err)
-	members = slices.DeleteFunc(members, func(m selkie.Member) bool { return m.State != selkie.Alive })
-	assert.Equal(t, "alive members at the old agent", len(members), leaseAgents+1)
-	refused := c.newLedger().lead(oldAgent)
-	if code := refused.Wait().ExitCode(); code != exit.Failed || !strings.Contains(refused.Output(), "too old for leases") {
-		t.Errorf("at the old agent: exit code %d and %q", code, refused.Output())
-	}
 }

@@ -31,9 +31,6 @@ it again. With --data-dir, it then has its registered instances and health state
 				leave = agent.LeaveForRestart
 			}
 			self, err := leave(c.Context())
-			if restart {
-				err = tooOld(c.Context(), agent.Client, err, "for --restart: upgrade it")
-			}
 			if err != nil {
 				return agent.explain(c.Context(), err)
 			}

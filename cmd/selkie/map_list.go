@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/escape"
@@ -54,10 +55,7 @@ func (a *app) listMaps(ctx context.Context, mustBeComplete bool) (err error) {
 		err = a.readForBackup(ctx, "/api/v1/maps", &all)
 	} else {
 		err = a.readAndWarn(ctx, func() (err error) {
-			all, err = askPatiently(ctx, a, func(c *client.Client, ctx context.Context) ([]client.Map, error) {
-				all, err := c.Maps(ctx)
-				return all, tooOld(ctx, c, err, "to list its maps: name one")
-			})
+			all, err = askPatiently(ctx, a, (*client.Client).Maps)
 			return err
 		})
 	}
@@ -151,22 +149,14 @@ func (a *app) readForBackup(ctx context.Context, path string, listing any) error
 
 // readComplete reads the listing at a path, after the agent has caught up with another member.
 func (a *app) readComplete(ctx context.Context, path string, listing any) error {
-	err := a.getUnlessUnavailable(ctx, listingTime, path+"?complete=true", listing)
+	self, err := ask(ctx, a, answerTime, (*client.Client).Self)
 	if err != nil {
 		return err
 	}
-	// An agent before release 0.7 ignores the parameter, so this looks for the signs that it gives.
-	if unknown := a.whyIncomplete(ctx); unknown != "" {
-		return incompleteError(unknown)
+	if isTooOld(self) { // It may ignore the parameter.
+		return exit.Errorf(exit.Failed, "the agent runs a release before 0.%d: upgrade it", oldestRelease)
 	}
-	members, err := a.members(ctx)
-	if err != nil {
-		return err
-	}
-	if describe.AttendanceOf(members).ReachesNobody() {
-		return incompleteError("this member reaches none of the other members")
-	}
-	return a.getUnlessUnavailable(ctx, answerTime, "/readyz", nil)
+	return a.getUnlessUnavailable(ctx, listingTime, path+"?complete=true", listing)
 }
 
 // getUnlessUnavailable gets a path, and returns an incompleteError for the status 503.

@@ -26,7 +26,7 @@ func (a *app) writeSynced(ctx context.Context, c *client.Client, name string, e 
 		return err
 	}
 	if !written.Synced {
-		return exit.Errorf(exit.Failed, "written, but the agent is too old for --sync")
+		return exit.Errorf(exit.Failed, "written, but the agent has not confirmed the sync")
 	}
 	a.warnOfOnlyCopy(written)
 	return nil
@@ -36,11 +36,7 @@ func (a *app) writeSynced(ctx context.Context, c *client.Client, name string, e 
 func (a *app) syncEarlierWrites(ctx context.Context, timeout time.Duration) error {
 	var written api.Written
 	err := a.tell(ctx, timeout+answerTime, func(c *client.Client, ctx context.Context) error {
-		err := c.Call(ctx, http.MethodPost, "/api/v1/sync", api.SyncRequest{TimeoutSeconds: timeout.Seconds()}, &written)
-		if statusOfRefusal(err) == http.StatusNotFound { // An older agent can wait only with a write.
-			return nil
-		}
-		return err
+		return c.Call(ctx, http.MethodPost, "/api/v1/sync", api.SyncRequest{TimeoutSeconds: timeout.Seconds()}, &written)
 	})
 	a.warnOfOnlyCopy(written)
 	return err

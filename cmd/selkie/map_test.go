@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -35,9 +36,6 @@ func TestMapCommandsCarryANameOrSayWhyNot(t *testing.T) {
 			t.Errorf("%q: exit code %d, want %d with %q: %s%s", c.line, code, c.code, c.want, out, said)
 		}
 	}
-	if code, _, said := commandsFor(t, asOfTheRelease(h))("map", "list"); code != exit.Failed || !strings.Contains(said, "too old to list") {
-		t.Errorf("an old agent: exit code %d: %s", code, said)
-	}
 }
 
 func TestAgentWithoutItsClusterListsWhatItHasAndDeniesNothing(t *testing.T) {
@@ -58,5 +56,14 @@ func TestAgentWithoutItsClusterListsWhatItHasAndDeniesNothing(t *testing.T) {
 		if _, _, said := joined(strings.Fields(line)...); strings.Contains(said, "warning") {
 			t.Errorf("%s in a cluster: %s", line, said)
 		}
+	}
+}
+
+func TestOnlyAgentsOfEarlierReleasesAreTooOld(t *testing.T) {
+	for version, want := range map[string]bool{
+		"(devel)": true, "v0.6.0": true, "v0.10.0+devel": true, "v0.11.0+devel": false, "v1.0.0": false,
+	} {
+		assert.Equal(t, version, isTooOld(client.Self{Profile: "lan", Version: version}), want)
+		assert.Equal(t, version+" in a program", isTooOld(client.Self{Version: version}), false)
 	}
 }

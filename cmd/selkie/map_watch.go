@@ -55,13 +55,12 @@ func (a *app) watchMap(ctx context.Context, name string) error {
 	return nil
 }
 
-// batchesOrEntries returns the batches of a map. If the agent is too old for them or cannot vouch
+// batchesOrEntries returns the batches of a map. If the agent cannot vouch
 // for a snapshot, it calls fallingBack and returns the plain stream.
 func batchesOrEntries(ctx context.Context, r *remote, name string, printed mapDigest, fallingBack func()) iter.Seq2[client.Batch, error] {
 	return func(yield func(client.Batch, error) bool) {
 		for batch, err := range splitBatches(ctx, r, name, printed) {
-			status := statusOfRefusal(err)
-			if status == http.StatusBadRequest || status == http.StatusServiceUnavailable {
+			if statusOfRefusal(err) == http.StatusServiceUnavailable {
 				fallingBack()
 				asBatches(r.WatchMap(ctx, name))(yield)
 				return

@@ -37,7 +37,6 @@ func TestMapWatchTakesThePlainStreamIfBatchesAreRefused(t *testing.T) {
 	self := answering("{}")
 	plain := answering(entryA + "\n")
 	for name, g := range map[string]*tokenAgent{
-		"an older agent":     newTokenAgent(t, self, refusing(http.StatusBadRequest), plain),
 		"an unready agent":   newTokenAgent(t, self, refusing(http.StatusServiceUnavailable), plain),
 		"an unknown cluster": newTokenAgent(t, answering(incompleteSelf), plain),
 	} {

@@ -8,10 +8,8 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"net/http"
 
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
 const reconnectHelp = "keep trying if the agent is gone, instead of exiting"
@@ -98,7 +96,7 @@ func (r *interruptionReport) sayOnce(notice string) {
 func (a *app) mirrorMap(ctx context.Context, name string) error {
 	printed := make(mapDigest)
 	open := func(r *remote) iter.Seq2[client.Batch, error] {
-		return needingBatches(splitBatches(ctx, r, name, printed))
+		return splitBatches(ctx, r, name, printed)
 	}
 	for batch, err := range follow(ctx, a, open, true, func() {}) {
 		if err != nil {
@@ -111,20 +109,6 @@ func (a *app) mirrorMap(ctx context.Context, name string) error {
 		}
 	}
 	return nil
-}
-
-// needingBatches explains the refusal of an agent that has no stream of batches. The name of the
-// map was checked before.
-func needingBatches(stream iter.Seq2[client.Batch, error]) iter.Seq2[client.Batch, error] {
-	return func(yield func(client.Batch, error) bool) {
-		stream(func(batch client.Batch, err error) bool {
-			refusal, isRefused := errors.AsType[*client.Error](err)
-			if isRefused && refusal.Status == http.StatusBadRequest && refusal.Reason != "" {
-				err = exit.Errorf(exit.Failed, "the agent is too old for --reconnect: upgrade it")
-			}
-			return yield(batch, err)
-		})
-	}
 }
 
 // exactKey returns the key of an entry, even if it is not valid UTF-8.

@@ -69,12 +69,6 @@ func TestReconnectingWatchPrintsACompleteSnapshotAfterAnInterruption(t *testing.
 	}
 }
 
-func TestReconnectingMapWatchSaysThatAnAgentIsTooOld(t *testing.T) {
-	a, _, said := appOfAnswers(t, `400 {"error":"invalid request: watch must be true or false"}`)
-	clitest.WantError(t, "the end", a.mirrorMap(t.Context(), "m"), "too old for --reconnect")
-	assert.Equal(t, "messages", said.String(), "")
-}
-
 // changesOf applies a batch to a digest as a watch does, and returns what that would print.
 func changesOf(t *testing.T, digest mapDigest, batch client.Batch) (changes []client.Entry) {
 	t.Helper()

@@ -14,9 +14,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// forInstances is what an agent without their routes is too old for.
-const forInstances = "to register instances: upgrade it"
-
 func (a *app) registerCommand() *cobra.Command {
 	var ttl time.Duration
 	var failure string
@@ -43,7 +40,7 @@ the previous call. If it succeeds, it prints nothing but warnings.`,
 			a.warn(cli.NameWarnings(name)...)
 			s.Failure = failure
 			return a.tell(c.Context(), answerTime, func(c *client.Client, ctx context.Context) error {
-				return tooOld(ctx, c, c.Register(ctx, s, ttl), forInstances)
+				return c.Register(ctx, s, ttl)
 			})
 		},
 	}
@@ -72,7 +69,7 @@ notice, so wait before you stop its server.`,
 				if err == nil && !wasRegistered {
 					a.say("%s was not registered, so nothing has changed", args[0])
 				}
-				return tooOld(ctx, c, err, forInstances)
+				return err
 			})
 		},
 	})

@@ -86,17 +86,6 @@ func (r *remote) refusal(e *client.Error) error {
 	return errors.New(escape.Line(e.Reason))
 }
 
-// tooOld replaces the error for a route that an agent lacks by one that says what it is too old
-// for.
-func tooOld(ctx context.Context, c *client.Client, err error, what string) error {
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusNotFound {
-		if _, err := c.Self(ctx); err == nil { // so the path of the API is right
-			return exit.Errorf(exit.Failed, "the agent is too old %s", what)
-		}
-	}
-	return err
-}
-
 // cause returns the innermost error of net/http. The outer ones repeat the address.
 func cause(err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok {

@@ -59,12 +59,12 @@ func requestResume(ctx context.Context, c *client.Client, service string) (strin
 	outcomes := map[bool]string{true: " has resumed", false: " was not drained, so nothing has changed"}
 	if service != "" {
 		wasDrained, err := c.ResumeService(ctx, service)
-		return service + outcomes[wasDrained], tooOld(ctx, c, err, forServiceDrains)
+		return service + outcomes[wasDrained], err
 	}
 	before, err := c.Self(ctx)
 	wasDrained := err != nil || describe.Drain(before.Member) != ""
 	self, err := c.Resume(ctx)
-	return describe.Called(describe.Ref(self)) + outcomes[wasDrained], tooOld(ctx, c, err, forServices)
+	return describe.Called(describe.Ref(self)) + outcomes[wasDrained], err
 }
 
 func (a *app) resume(ctx context.Context, targets []string, wait time.Duration) error {

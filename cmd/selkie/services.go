@@ -54,13 +54,9 @@ the endpoints are unknown.`,
 	return a.prints(a.talks(c), "text", "json", "jsonl")
 }
 
-// forServices is what an agent without their routes is too old for.
-const forServices = "for services and drains: upgrade it"
-
 func (a *app) listServices(ctx context.Context, name string, all bool) error {
 	offers, err := askPatiently(ctx, a, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
-		offers, err := c.Services(ctx, name, true) // usable or not
-		return offers, tooOld(ctx, c, err, forServices)
+		return c.Services(ctx, name, true) // usable or not
 	})
 	if err != nil {
 		return err

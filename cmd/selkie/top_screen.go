@@ -110,9 +110,6 @@ func healthSection(o explain.Overview) topSection {
 	if o.Level.Rank() > 0 {
 		headline = strings.ToUpper(string(o.Level)) + ": " + headline
 	}
-	if o.Level == "" {
-		headline += " (this agent is too old to judge services, leases and maps)"
-	}
 	return topSection{head: [][]string{{o.Title}, {headline}, {o.Summary}}, rows: oneColumn(o.Findings)}
 }
 

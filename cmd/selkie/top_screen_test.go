@@ -41,11 +41,6 @@ func TestEverySectionOfTopKeepsRowsOnASmallScreen(t *testing.T) {
 	assert.Equal(t, "all rows are printed without a limit", strings.Contains(strings.Join(topLines(o, 0, 0), "\n"), "web-99"), true)
 }
 
-func TestTopSaysThatAnOldAgentJudgesOnlyMembers(t *testing.T) {
-	o := explain.Overview{Health: explain.Health{Headline: "All 3 members are alive"}}
-	assert.Equal(t, "the headline", topLines(o, 0, 0)[1], "All 3 members are alive (this agent is too old to judge services, leases and maps)")
-}
-
 func TestTopShowsAllOfASmallClusterOnAStandardTerminal(t *testing.T) {
 	o := explain.Overview{
 		Title: "shop", Health: explain.Health{Level: concern.Warning, Headline: "web-3 is down"}, Summary: "8 alive", GroupBy: "zone",

@@ -16,9 +16,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// forVoters is what an agent without their routes is too old for.
-const forVoters = "for leases: upgrade it"
-
 func (a *app) leaderCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "leader",
@@ -52,10 +49,7 @@ JSON. The command then lists the voters as far as the agent knows them, and exit
 }
 
 func (a *app) leaderStatus(ctx context.Context) error {
-	status, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) (client.Leader, error) {
-		status, err := c.Leader(ctx)
-		return status, tooOld(ctx, c, err, forVoters)
-	})
+	status, err := ask(ctx, a, answerTime, (*client.Client).Leader)
 	switch {
 	case err != nil:
 		return err
@@ -142,7 +136,7 @@ func (a *app) foundLeader(ctx context.Context, args []string, force bool) error 
 		return exit.Errorf(exit.Usage, "the name of a voter is empty")
 	}
 	err := a.tell(ctx, 2*answerTime, func(c *client.Client, ctx context.Context) error {
-		return tooOld(ctx, c, asUsage(c.FoundLeader(ctx, names, force)), forVoters)
+		return asUsage(c.FoundLeader(ctx, names, force))
 	})
 	if err == nil {
 		a.say("the group is founded: 'selkie leader status' shows when it begins to grant leases")

@@ -44,9 +44,6 @@ func withOldKey(relations string) func(*Evidence) {
 			if strings.ContainsRune("gd", relation) {
 				m.Retired["old"] = noon
 			}
-			if relation == 'o' {
-				m.Unknown, m.Access = TooOld, inspect.Access{Keys: m.Keys}
-			}
 			m.IsTLS = false
 		}
 	}
@@ -68,19 +65,15 @@ func TestEachDifferenceNamesItsMembers(t *testing.T) {
 		{``, changes(withOldKey("gg-"))},
 		{``, changes(withOldKey("dd-"), askKey)},
 		{`fail keys: key old, which other members have retired, is still accepted by ` + m2, changes(withOldKey("ggk"))},
-		{`fail keys: .* still accepted by ` + m2, changes(withOldKey("d-o"))},
-		{`warn keys: .* too old to say .*: ` + m2, changes(withOldKey("ggo"))},
 		{`warn keys: key old is accepted by ` + m2 + `, but not by m0 .*`, changes(withOldKey("--k"))},
 		{`warn keys: .* still accepted until 2026-01-02T12:00:00Z by ` + m2, changes(withOldKey("ddg"))},
 		{`warn keys: .* no member has retired it`, changes(withOldKey("kkk"))},
 		{`fail keys: key old is still accepted until .* by m0 .*`, changes(withOldKey("gg-"), askKey)},
-		{`fail keys: key old is still accepted by ` + m2, changes(withOldKey("--o"), askKey)},
 		{`warn keys: traffic without a key is accepted by ` + m2, changes(func(e *Evidence) { e.Members[2].Keys = []string{"new", "none"} }, askKey)},
 
 		{`warn keys: unknown for members that are down: ` + m2, changes(silence(Down), askKey)},
 		{`skip keys: unknown for members that have left: ` + m2, changes(silence(Left), askKey)},
 		{`warn certificate: unknown for members that did not answer: ` + m2, changes(silence(Silent), askCertificate)},
-		{`warn revocations: unknown .* too old to say: ` + m2, changes(silence(TooOld), func(e *Evidence) { e.Members[2].Keys = []string{"new"} })},
 		{`skip revocations: unknown .* configures TLS itself: ` + m2, changes(func(e *Evidence) { e.Members[2].Trust = tcplink.Trust{} })},
 		{`warn members: this member may not know all others: it is cut off`, changes(func(e *Evidence) { e.Incomplete = "it is cut off" })},
 		{`fail members: this member knows only 3 of the 4 members`, changes(func(e *Evidence) { e.Expected = 4 })},

@@ -74,9 +74,6 @@ func compareKey(h holders, key string, isPrimary bool) []Finding {
 	disagreement := concern.KeyUse{ID: key, Using: names(using), Accepting: names(h.keeping), Refusing: names(h.lacking), IsPrimary: isPrimary}.Concerns()
 	f := Finding{Level: Warning, Remedy: fmt.Sprintf("run '%s' there, or delete that key from a read-only key file", command)}
 	switch {
-	case len(h.keeping) > 0 && len(h.ended) == 0 && len(h.retiring) > 0 && !slices.ContainsFunc(h.keeping, hasAnswered):
-		f.Text = fmt.Sprintf("key %s is retired, but some members that accept it are too old to say whether they will drop it: %s", key, names(h.keeping))
-		f.Remedy = "run 'selkie keys list' there, or check again after the grace period"
 	case len(h.keeping) > 0 && len(retired) > 0:
 		f.Level, f.Text = Failure, fmt.Sprintf("key %s, which other members have retired, is still accepted by %s", key, names(h.keeping))
 	case len(h.keeping) > 0 && key == nokey.Name:

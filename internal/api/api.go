@@ -42,9 +42,7 @@ type QueryRequest struct {
 	TimeoutSeconds float64           `json:"timeout_seconds"`
 }
 
-// All is the value of QueryRequest.To that selects all members, or all that match Tags. An agent of
-// release 0.2 rejects it, which keeps that agent from ignoring Tags and sending the query to every
-// member.
+// All is the value of QueryRequest.To that selects all members, or all that match Tags.
 const All = "*"
 
 type PingRequest struct {
@@ -90,7 +88,7 @@ type SyncRequest struct {
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"`
 }
 
-// A Written answers a WriteRequest. An agent of release 0.2 ignores Sync, and does not set Synced.
+// A Written answers a WriteRequest.
 type Written struct {
 	Synced  bool   `json:"synced,omitempty"`
 	Warning string `json:"warning,omitempty"`

@@ -62,7 +62,7 @@ func (r *WriteRequest) check(f *fields) error {
 		}
 		return nil
 	}
-	return f.takeText("value", &r.Value, r.ValueText) // The value is optional, because release 0.2 omits an empty value.
+	return f.takeText("value", &r.Value, r.ValueText) // The value is optional, because clients omit an empty one.
 }
 
 func (*SyncRequest) check(f *fields) error { return f.onlyKnown() }

@@ -77,7 +77,7 @@ type Problem struct {
 	Kind  string    `json:"kind"`
 	Since time.Time `json:"since"`
 	Text  string    `json:"text"`
-	// Causes is empty if the name says all that is known, and in the answers of older agents.
+	// Causes is empty if the name says all that is known.
 	Causes []Concern `json:"causes,omitempty"`
 }
 

@@ -89,12 +89,6 @@ func (s *Server) possibleMembers(ignoreLeft bool) []selkie.Member {
 
 // askForAccess sends question to each of members, and returns the answers in the same order.
 func (s *Server) askForAccess(ctx context.Context, members []selkie.Member, question []byte) []access.Member {
-	announced := make(map[selkie.ID][]string)
-	for _, key := range s.node.Keys() {
-		for _, m := range key.Accepting {
-			announced[m.ID] = append(announced[m.ID], key.ID.String())
-		}
-	}
 	answers := make([]access.Member, len(members))
 	slots := make(chan struct{}, accessAtOnce)
 	var asking sync.WaitGroup
@@ -105,9 +99,6 @@ func (s *Server) askForAccess(ctx context.Context, members []selkie.Member, ques
 			ref := describe.Ref(m)
 			answer := access.Member{Name: ref.Name, Addr: ref.Addr}
 			answer.Access, answer.Unknown = s.askMemberForAccess(ctx, m, question)
-			if answer.Unknown == access.TooOld {
-				answer.Keys = announced[m.ID]
-			}
 			answers[i] = answer
 		})
 	}
@@ -121,13 +112,6 @@ func (s *Server) askMemberForAccess(ctx context.Context, m selkie.Member, questi
 		return inspect.Access{}, access.Down
 	case selkie.Left:
 		return inspect.Access{}, access.Left
-	}
-	canAnswer, err := s.insight.AnswersAccess(ctx, m.ID)
-	if err != nil {
-		return inspect.Access{}, access.Silent
-	}
-	if !canAnswer {
-		return inspect.Access{}, access.TooOld
 	}
 	var answer inspect.Access
 	text, err := s.node.Request(ctx, m.ID, question)

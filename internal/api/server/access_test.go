@@ -14,7 +14,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/inspect"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -35,20 +34,18 @@ func TestMembersThatCannotSayWhomTheyAdmitAreUnknown(t *testing.T) {
 			}
 			return r, reasons
 		}
-		nodetest.AnnounceFeatures(t, nodes[1], feature.Ours&^feature.Access)
-		nodetest.ForgetFeatures(nodes[0])
 		assert.Must(t, nodes[2].Leave(t.Context()))
 		<-time.After(time.Second) // Leave returns before every member has heard of it.
 		r, reasons := report(`{"ignore_left":true}`)
-		assert.Equal(t, "the reasons", reasons, []access.Reason{"", access.TooOld, "", ""})
-		assert.Equal(t, "the keys of the old member", r.Members[1].Keys, []string{key.ID().String()})
+		assert.Equal(t, "the reasons", reasons, []access.Reason{"", "", "", ""})
+		assert.Equal(t, "the keys of a member", r.Members[1].Keys, []string{key.ID().String()})
 		assert.Equal(t, "finished", r.IsFinished, true)
 
 		assert.Must(t, nodes[3].Close())
 		<-time.After(time.Minute)
 		nodetest.Cut(network, simnet.UDP|simnet.TCP, nodetest.Around(nodes[4].Self().Addr().String()))
 		r, reasons = report(`{"timeout_seconds":1}`)
-		assert.Equal(t, "the reasons", reasons, []access.Reason{"", access.TooOld, access.Left, access.Down, access.Silent})
+		assert.Equal(t, "the reasons", reasons, []access.Reason{"", "", access.Left, access.Down, access.Silent})
 		assert.Equal(t, "finished", r.IsFinished, false)
 	}, nodetest.WithKeys(key))
 }

@@ -68,12 +68,8 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	quote := quoterFor(r)
-	// The snapshot stores names in their escaped display form. Release 0.4 displayed them in double
-	// quotes.
+	// The snapshot stores names in their escaped display form.
 	forms := []string{member, quote(member)}
-	if plain, err := strconv.Unquote(member); err == nil {
-		forms = append(forms, quote(plain))
-	}
 	scene := s.scene(quote)
 	for _, form := range forms {
 		if why, ok := scene.Why(form); ok {

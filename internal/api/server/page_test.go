@@ -111,7 +111,7 @@ func BenchmarkOverview(b *testing.B) {
 func TestWhyFindsANameThatNeedsQuotes(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		s := New(n, Config{})
-		for _, query := range []string{"web%201", "web%201&text=plain", "%27web%201%27", "%22web%201%22"} {
+		for _, query := range []string{"web%201", "web%201&text=plain", "%27web%201%27"} {
 			wantInAnswer(t, s, "why?member="+query, " is alive")
 		}
 	}, func(c *selkie.Config) { c.Name = "web 1" })

@@ -167,7 +167,7 @@ var otherNames = map[string][]string{
 // the first letter.
 func mayMean(unknown, known string) bool {
 	if known == "complete" {
-		// Clients of releases before 0.7 may send other names that begin with c, such as cb.
+		// Clients may send other names that begin with c, such as cb.
 		return strings.HasPrefix(unknown, "compl")
 	}
 	return strings.HasPrefix(unknown, known[:1]) || slices.Contains(otherNames[known], unknown)

@@ -216,11 +216,10 @@ var routeTable = []route{
 
 	// Leases
 	{
-		pattern:   "GET /api/v1/leader",
-		standIn:   notAnAgent(usesLeader),
-		role:      RoleRead,
-		pool:      leasePool,
-		isForPage: true, // The overview of an older agent lacks the leases.
+		pattern: "GET /api/v1/leader",
+		standIn: notAnAgent(usesLeader),
+		role:    RoleRead,
+		pool:    leasePool,
 	},
 	{
 		pattern: "POST /api/v1/leader/found",

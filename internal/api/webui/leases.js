@@ -1,17 +1,10 @@
 // This file draws the voters and the holders of leases.
 
 import { $, firstOf, h, put, quiet, table } from "./dom.js";
-import { call } from "./agent.js";
 import { link } from "./route.js";
 
-let older; // the leases of an older agent, whose overview lacks them
-
-export async function readOlderLeases(overview) {
-  older = overview?.has_leases && !overview.leases && await call("leader").catch((e) => ({ voters: [], unavailable: e.message }));
-}
-
 export function drawLeases(overview) {
-  const group = overview.leases ?? older;
+  const group = overview.leases;
   $("leases").hidden = !group;
   if (!group) return;
   const role = (v) => (v.leader ? "Raft leader" : v.reachable ? "voter" : "unreachable voter");

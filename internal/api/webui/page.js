@@ -6,7 +6,7 @@ import { storedToken, takeToken } from "./token.js";
 import { go } from "./route.js";
 import { drawMembers, readMember } from "./members.js";
 import { drawServices, readService } from "./services.js";
-import { drawLeases, readOlderLeases } from "./leases.js";
+import { drawLeases } from "./leases.js";
 import { drawMaps, readEntries, readMaps } from "./maps.js";
 import { drawTimeline } from "./timeline.js";
 import "./checks.js";
@@ -49,8 +49,7 @@ async function refresh() {
   draw();
 }
 
-// levelOf also takes the overview of an older agent, which only says whether all is well.
-const levelOf = (health) => (health ? health.health ?? (health.well ? "ok" : "warning") : "unknown");
+const levelOf = (health) => health?.health ?? "unknown";
 
 // drawTab shows a judgement in the title and the icon of the tab.
 function drawTab(health) {
@@ -112,7 +111,6 @@ addEventListener("keydown", (e) => e.key === "Escape" && !(e.target.id === "key"
 addEventListener("hashchange", follow);
 takeToken();
 every(1000, refresh).then(() => every(3000, readMaps)).then(reveal);
-every(1000, () => readOlderLeases(overview));
 every(5000, () => call("versions").catch(() => {})); // the next overview has them
 // TODO: If the token is revoked while the tab is hidden, the page behind the dialog still says "live".
 every(10000, async () => drawTab(await call("health").catch(readOverview)), true); // a hidden tab shows only its icon

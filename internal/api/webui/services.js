@@ -13,7 +13,7 @@ export async function readService() {
 }
 
 export function drawServices(overview) {
-  const { services = [], drains = [], more_services: omitted } = overview; // 'selkie see' may show an older agent
+  const { services = [], drains = [], more_services: omitted } = overview;
   $("work").hidden = !services.length && !drains.length && !service;
   const [some, more] = firstOf("services", services, 12, omitted);
   const offers = Map.groupBy(overview.members.filter((m) => !m.moved_to).flatMap((m) => m.services ?? []), (o) => o.name);

@@ -26,14 +26,14 @@ func (e *Evidence) accessCheck(name string) (found []Finding) {
 // acceptedKeys compares the keys that the members accept, whether or not anybody uses them.
 func acceptedKeys(e *Evidence) []Finding {
 	if e.IsAccessUnknown {
-		return skipped("the agent has not asked the members which keys they accept; it may be too old")
+		return skipped("the agent has not asked the members which keys they accept")
 	}
 	return e.accessCheck(access.CheckKeys)
 }
 
 func revocations(e *Evidence) []Finding {
 	if e.IsAccessUnknown && e.isTLS() {
-		return skipped("the agent has not asked the members for their CAs and revocation lists; it may be too old")
+		return skipped("the agent has not asked the members for their CAs and revocation lists")
 	}
 	return e.accessCheck(access.CheckRevocations)
 }

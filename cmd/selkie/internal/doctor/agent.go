@@ -58,8 +58,7 @@ func keys(e *Evidence) (found []Finding) {
 	case e.Keys == nil:
 		return skipped("packets are encrypted, but the program does not list its keys")
 	}
-	// An older agent does not ask the members, so only the keys that they have announced can be
-	// compared.
+	// The members were not asked, so only the keys that they have announced can be compared.
 	var primary string
 	for _, k := range e.Keys.Keys {
 		use := concern.KeyUse{ID: k.ID, Using: e.answering(k.Using), Refusing: e.answering(k.Missing), IsPrimary: k.Primary}

@@ -137,7 +137,7 @@ func clocks(e *Evidence) (found []Finding) {
 		ahead, margin := a.Clock.Sub(own.Clock), max(a.Elapsed-a.Took, own.Elapsed-own.Took, 0)
 		if how := explain.Offset(ahead, margin); how != explain.Offset(0, 0) {
 			off = append(off, e.called(a.Addr)+" is "+how)
-			if ahead.Abs() > replica.MaxAhead { // members of release 0.2 refuse the entries
+			if ahead.Abs() > replica.MaxAhead {
 				level = Failure
 			}
 		}

@@ -26,7 +26,7 @@ func (e *Evidence) problemsOf(check string) (found []Finding) {
 	return found
 }
 
-// health finds nothing if the agent is too old to judge.
+// health finds nothing if the agent has not judged it.
 func health(e *Evidence) []Finding {
 	if e.Health == nil {
 		return nil

@@ -84,8 +84,7 @@ func services(e *Evidence) []Finding {
 func (e *Evidence) leaseOfFailing(offers []client.Service, members map[netip.AddrPort]selkie.Member) string {
 	for _, o := range offers {
 		offer := describe.Offer(members[o.MemberAddr], "", o)
-		fails := offer.Fails || servicetag.IsStandby(o.Reason) // Older agents call a failing holder a standby.
-		if o.Token == 0 || !fails || offer.Drained || offer.Handover != explain.NoHandover {
+		if o.Token == 0 || !offer.Fails || offer.Drained || offer.Handover != explain.NoHandover {
 			continue
 		}
 		if lease := e.leaseOf(o); lease != "" {

@@ -72,10 +72,9 @@ func TestLeasedServiceIsJudgedByItsHolder(t *testing.T) {
 	var member selkie.Member
 	assert.Must(t, json.Unmarshal(fmt.Appendf(nil, `{"addr":%q,"generation":1,"state":"alive"}`, at(0)), &member))
 	for reason, want := range map[string]string{
-		"":                 "ok: 1 endpoint is usable",
-		"timeout":          "'selkie leader evict db/main'",
-		"standby: timeout": "'selkie leader evict db/main'",
-		"drained":          "'selkie leader evict db/main' if it hangs; otherwise run 'selkie resume'",
+		"":        "ok: 1 endpoint is usable",
+		"timeout": "'selkie leader evict db/main'",
+		"drained": "'selkie leader evict db/main' if it hangs; otherwise run 'selkie resume'",
 	} {
 		e := Evidence{IsReady: true, Members: []selkie.Member{member}}
 		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "cron", Token: 5}, {Lease: "db/main", Token: 8}}}

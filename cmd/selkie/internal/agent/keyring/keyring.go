@@ -2,7 +2,6 @@ package keyring
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,9 +25,6 @@ type Keyring struct {
 	node  Node
 	quiet time.Duration // a key must have been unused for this long before it is retired
 	grace time.Duration // default time for which a retired key is accepted
-
-	// isTooOld reports whether a member runs a release that does not support [selkie.NoKey].
-	isTooOld func(context.Context, selkie.ID) bool
 
 	// announce is given the ends of the grace periods by key ID whenever they may have changed.
 	announce func(map[string]time.Time)
@@ -78,9 +74,6 @@ type Config struct {
 	Node     Node         // The node has started.
 	Held     []selkie.Key // Held has the keys with which the node has started.
 	Protocol swim.Config  // The node's timing decides how long a key must be unused, and accepted.
-	// IsTooOld reports whether a member runs a release that does not support [selkie.NoKey]. It is
-	// called concurrently, and only to explain a refusal.
-	IsTooOld func(context.Context, selkie.ID) bool
 	// Announce is given the ends of the grace periods by key ID whenever they may have changed.
 	Announce func(map[string]time.Time)
 	Log      *slog.Logger
@@ -92,7 +85,6 @@ func New(cfg Config) *Keyring {
 		log:      cfg.Log,
 		quiet:    quietTime(cfg.Protocol, cfg.Protocol.Members),
 		grace:    cfg.Protocol.WithDefaults().ForgetAfter,
-		isTooOld: cfg.IsTooOld,
 		announce: cfg.Announce,
 		now:      time.Now,
 		file:     cfg.File,
@@ -266,35 +258,9 @@ func (k *Keyring) use(id selkie.KeyID, force bool) error {
 		return err
 	}
 	if missing := k.status(id).Missing; len(missing) > 0 && !force && k.held[0].ID() != id {
-		return fmt.Errorf("%w: %s not accept key %v yet: %s%s", errKeyInUse, cli.CountOf(len(missing), "member does", "members do"), id, listMembers(missing), k.upgradeAdvice(missing))
+		return fmt.Errorf("%w: %s not accept key %v yet: %s", errKeyInUse, cli.CountOf(len(missing), "member does", "members do"), id, listMembers(missing))
 	}
 	return k.change(func(f *File) (*File, error) { return f.use(id) })
-}
-
-// upgradeAdvice returns an error suffix naming the members whose release cannot enable encryption
-// live. The mutex is held.
-func (k *Keyring) upgradeAdvice(members []selkie.Member) string {
-	const maxAsked, timeout = 64, 2 * time.Second
-	if k.held[0] != selkie.NoKey() {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	old := make([]selkie.Member, min(len(members), maxAsked))
-	var asking sync.WaitGroup
-	for i := range old {
-		asking.Go(func() {
-			if k.isTooOld(ctx, members[i].ID) {
-				old[i] = members[i]
-			}
-		})
-	}
-	asking.Wait()
-	old = slices.DeleteFunc(old, func(m selkie.Member) bool { return m.ID == selkie.ID{} })
-	if len(old) == 0 {
-		return ""
-	}
-	return "; first upgrade " + listMembers(old) + ", because releases up to 0.3 cannot add a key to a running cluster"
 }
 
 // retire accepts a key for a grace period only, or shortens that period. Unless force is set, no

@@ -26,7 +26,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/insight"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
 )
@@ -41,7 +40,6 @@ type host struct {
 	network   *mem.Network
 	addr, dir string
 	hasState  bool // it has a data directory
-	isOld     bool // it cannot be asked whom it admits
 	node      *selkie.Node
 	keys      *Keyring
 }
@@ -81,11 +79,7 @@ func (h *host) start() {
 		options = append(options, nodetest.OverTCP(h.t, tcp.Config{TLS: files}))
 	}
 	node := nodetest.Start(h.t, h.network, h.addr, options...)
-	if h.isOld {
-		nodetest.AnnounceFeatures(h.t, node, feature.Ours&^feature.Access)
-	}
 	h.node, h.keys = node, &Keyring{log: slog.New(slog.DiscardHandler), file: file, now: time.Now, quiet: 10 * time.Second}
-	h.keys.isTooOld = func(_ context.Context, _ selkie.ID) bool { return false }
 	h.keys.announce = insight.Of(node).SetRetiredKeys
 	h.keys.attach(node, keys)
 	h.t.Cleanup(h.keys.Close)
@@ -271,7 +265,7 @@ func runProcedure(t *testing.T, seed uint64, create func(*testing.T, *rand.Rand)
 	p := create(t, r)
 	var hosts []*host
 	for _, addr := range procedureAddrs {
-		h := &host{t: t, network: network, addr: addr, dir: t.TempDir(), hasState: r.IntN(4) == 0, isOld: mistakes > 0 && r.IntN(10) == 0}
+		h := &host{t: t, network: network, addr: addr, dir: t.TempDir(), hasState: r.IntN(4) == 0}
 		p.prepare(h)
 		h.start()
 		hosts = append(hosts, h)

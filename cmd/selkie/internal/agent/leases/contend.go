@@ -30,8 +30,8 @@ func (l *leaseRoutes) whyStandBack(ctx context.Context, c leaseClaim) error {
 	if obstacle == nil || l.local.isHeldBy(c.lease, c.holder) {
 		return nil
 	}
-	holder, err := l.group.HolderOf(ctx, c.lease) // The agent may have restarted while this client held the lease.
-	if errors.Is(err, errors.ErrUnsupported) || holder.Name == leader.WithoutSecret(c.holder) {
+	holder, _ := l.group.HolderOf(ctx, c.lease) // The agent may have restarted while this client held the lease.
+	if holder.Name == leader.WithoutSecret(c.holder) {
 		return nil
 	}
 	return obstacle

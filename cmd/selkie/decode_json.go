@@ -1,47 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"encoding/hex"
-	"strings"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
-	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
-	"github.com/spf13/cobra"
 )
-
-// This file serves command lines that were written for release 0.1.
-
-// simCommand fails, and names the command that runs the simulator.
-func simCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:                "sim",
-		Short:              "Replaced by 'go run ./lab' in the source of selkie",
-		Hidden:             true,
-		DisableFlagParsing: true,
-		RunE: func(_ *cobra.Command, args []string) error {
-			line := strings.Join(append([]string{"go run ./lab"}, args...), " ")
-			return exit.Errorf(exit.Usage, "the simulator is a program of its own: run '%s' in the source of selkie", line)
-		},
-	}
-}
-
-// leadingDigits returns the lines at the beginning that hold digits and
-// nothing else. Files with a packet often go on with what it says.
-func leadingDigits(text []byte) []byte {
-	end := 0
-	for line := range bytes.Lines(text) {
-		digits := bytes.TrimPrefix(line, []byte("0x"))
-		if len(bytes.Trim(digits, "0123456789abcdefABCDEF: \t\r\n")) > 0 {
-			break
-		}
-		end += len(line)
-	}
-	return text[:end]
-}
 
 // A decoded is a packet in JSON.
 type decoded struct {
@@ -91,7 +56,6 @@ func decodedOf(p *swim.Packet[swim.ID], datagram []byte, size int, wire selkie.W
 	d.fill(p)
 	switch {
 	case wire.Foreign():
-		d.Message = foca.MessageName(p.Header.Message)  //nolint:staticcheck // scripts expect foca's names
 		if p.Header.Message == swim.MessageTurnUndead { // foca's names no member
 			d.About = nil
 			d.AtMost = nil
