@@ -3,8 +3,6 @@ package leader
 import (
 	"errors"
 	"fmt"
-
-	"github.com/selkie-go/selkie/leader/internal/roster"
 )
 
 var (
@@ -44,9 +42,3 @@ type alsoIs struct {
 }
 
 func (e alsoIs) Unwrap() []error { return []error{e.error, e.other} }
-
-// tooOld returns the error for a feature that a leader of release 0.4 lacks.
-func tooOld(leader roster.Peer, action string) error {
-	reason := fmt.Errorf("leader: Raft's leader, %s, is too old to %s: upgrade all voters", leader.Name(), action)
-	return alsoIs{reason, errors.ErrUnsupported}
-}

@@ -3,7 +3,6 @@ package leader
 import (
 	"context"
 
-	"github.com/selkie-go/selkie/leader/internal/roster"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
@@ -50,8 +49,6 @@ func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
 // OfferToYield is like [Group.Yield], but reports that a contender is waiting instead of evicting
 // the holder. The holder can then keep renewing while it shuts down. Repeat the call with each
 // renewal, because it reports the contenders that have reacted to the previous call.
-//
-// If Raft's leader is of release 0.6, the holder is evicted as by Yield.
 func (g *Group) OfferToYield(ctx context.Context, name string, token uint64) (isWanted bool, err error) {
 	return g.offer(ctx, wire.Request{Op: wire.OpYield, Lease: name, Token: token, Graceful: true})
 }
@@ -78,19 +75,4 @@ func (c *client) evict(ctx context.Context, holder wire.Holder) error {
 		}
 		c.awaitNotice(ctx, free, *a.leader)
 	}
-}
-
-// checkReleased returns an error if a leader of release 0.4 has ignored a release because it lacked
-// the holder's secret.
-func (g *Group) checkReleased(ctx context.Context, release wire.Request, leader roster.Peer) error {
-	a, err := g.askStatus(ctx)
-	if err != nil {
-		return err
-	}
-	for _, h := range a.Status.Holders {
-		if h.Lease == release.Lease && h.Name != release.Holder && wire.WithoutSecret(h.Name) == release.Holder {
-			return tooOld(leader, "evict a holder")
-		}
-	}
-	return nil
 }

@@ -54,7 +54,7 @@ func (m *mirror) load(a answer) {
 }
 
 func (m *mirror) follows(leader roster.Peer) bool {
-	return leader.Tag.Level >= wire.LevelEviction && leader.Tag.Group == m.leader.Tag.Group && isSameTerm(leader, m.leader)
+	return leader.Tag.Group == m.leader.Tag.Group && isSameTerm(leader, m.leader)
 }
 
 // advance applies the changes in a view, and returns the holders. It reports false if there is
@@ -63,7 +63,7 @@ func (m *mirror) advance(view *roster.View) (holders []Holder, isCurrent bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	changes := view.Leader.Tag.Changes
-	if !m.follows(view.Leader) || m.index < changes.Since {
+	if !view.HasLeader() || !m.follows(view.Leader) || m.index < changes.Since {
 		return nil, false
 	}
 	if m.index < changes.Index {

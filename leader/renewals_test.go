@@ -148,27 +148,26 @@ func (m *member) restartAs(release string) {
 func TestOlderVotersKeepALeaseThroughAnUpgradeAndADowngrade(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	for _, release := range []string{"0.4", "0.5", "0.6", "0.7", "0.8", "0.10"} {
-		inWorld(t, 4, abc, func(t *testing.T, w *world) {
-			w.horizon = 40 * time.Second
-			for _, m := range w.members {
-				m.release = release
-			}
-			w.named("d").cfg.Dir = ""
-			w.open()
-			tenure := w.hold(w.named("d"))
-			for _, next := range []string{"", release, ""} {
-				w.restartVotersAs(next)
-				time.Sleep(10 * time.Second)
-				w.wantHolder(tenure)
-			}
-			w.restartFollowersAs(release)
+	const release = previousRelease
+	inWorld(t, 4, abc, func(t *testing.T, w *world) {
+		w.horizon = 40 * time.Second
+		for _, m := range w.members {
+			m.release = release
+		}
+		w.named("d").cfg.Dir = ""
+		w.open()
+		tenure := w.hold(w.named("d"))
+		for _, next := range []string{"", release, ""} {
+			w.restartVotersAs(next)
 			time.Sleep(10 * time.Second)
-			w.leader().side.Store(1)
-			w.named("d").side.Store(1)
-			w.wantTakeover(w.horizon+2*time.Second, tenure)
-		})
-	}
+			w.wantHolder(tenure)
+		}
+		w.restartFollowersAs(release)
+		time.Sleep(10 * time.Second)
+		w.leader().side.Store(1)
+		w.named("d").side.Store(1)
+		w.wantTakeover(w.horizon+2*time.Second, tenure)
+	})
 }
 
 func TestTheMemberOfAHolderIsNeverANamesake(t *testing.T) {

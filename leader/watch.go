@@ -79,12 +79,8 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 	}
 }
 
-// watchedHolders returns the holders of the named leases, or of all. It never polls a leader that
-// publishes no changes.
+// watchedHolders returns the holders of the named leases, or of all.
 func (g *Group) watchedHolders(ctx context.Context, names []string) ([]Holder, error) {
-	if view := g.roster.View(); view.HasLeader() && view.Leader.Tag.Level < wire.LevelEviction {
-		return nil, tooOld(view.Leader, "publish the holders")
-	}
 	holders, err := g.holders(ctx, patient)
 	if len(names) == 0 {
 		return holders, err

@@ -40,6 +40,8 @@ func TestMain(m *testing.M) {
 // added their sources.
 var oldVoters = map[string]func(voter.Config) (participant, error){}
 
+const previousRelease = "previous"
+
 var abc = []string{"a", "b", "c"}
 
 // A world is a cluster in virtual time. Its members are named a, b, c and so on.

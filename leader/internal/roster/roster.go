@@ -37,7 +37,6 @@ type Roster struct {
 	peers   map[netip.AddrPort]Peer
 	view    *View         // view is nil after a change, until View builds the next.
 	changed chan struct{} // changed is the sending side of view.Changed.
-	levels  seatLevels    // levels is that of the latest view.
 }
 
 // New returns a roster that begins with the given members.
@@ -53,8 +52,7 @@ func (r *Roster) View() *View {
 	defer r.mu.Unlock()
 	if r.view == nil {
 		r.changed = make(chan struct{})
-		r.view = newView(r.peers, r.levels, r.changed)
-		r.levels = r.view.levels
+		r.view = newView(r.peers, r.changed)
 	}
 	return r.view
 }

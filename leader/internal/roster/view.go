@@ -29,14 +29,9 @@ type View struct {
 
 	voters     map[wire.VoterID]Peer
 	successors map[wire.GroupID]Peer
-	levels     seatLevels
 }
 
-// seatLevels has the feature level that was last seen for each seat. A seat outlasts the record of
-// its member, which the node forgets. A seat that was never seen has the oldest level, zero.
-type seatLevels map[wire.VoterID]wire.Level
-
-func newView(peers map[netip.AddrPort]Peer, earlier seatLevels, changed <-chan struct{}) *View {
+func newView(peers map[netip.AddrPort]Peer, changed <-chan struct{}) *View {
 	v := &View{Changed: changed, voters: map[wire.VoterID]Peer{}, successors: map[wire.GroupID]Peer{}}
 	v.Peers = slices.SortedFunc(maps.Values(peers), func(a, b Peer) int {
 		return cmp.Or(cmp.Compare(a.Member.Name(), b.Member.Name()), a.Member.Addr().Compare(b.Member.Addr()))
@@ -65,24 +60,7 @@ func newView(peers map[netip.AddrPort]Peer, earlier seatLevels, changed <-chan s
 			v.Leader = p
 		}
 	}
-	v.levels = earlier.next(v.Seats, v.Peers)
 	return v
-}
-
-// next returns the levels of the given seats. Those that no peer holds keep their earlier level.
-func (earlier seatLevels) next(seats []wire.Seat, peers []Peer) seatLevels {
-	levels := seatLevels{}
-	for _, seat := range seats {
-		for _, p := range peers {
-			if p.Tag.ID == seat.ID {
-				levels[seat.ID] = max(levels[seat.ID], p.Tag.Level)
-			}
-		}
-		if _, isListed := levels[seat.ID]; !isListed {
-			levels[seat.ID] = earlier[seat.ID]
-		}
-	}
-	return levels
 }
 
 // isFresher decides between two members that claim to be the same voter. That happens when a voter
@@ -156,15 +134,4 @@ func (v *View) InGroup(group wire.GroupID) []Peer {
 // IsSeated reports whether id is one of the group's voters, as listed in Seats.
 func (v *View) IsSeated(id wire.VoterID) bool {
 	return slices.ContainsFunc(v.Seats, func(s wire.Seat) bool { return s.ID == id })
-}
-
-// HaveAllLevel reports whether all voters and standby voters are known to support the given feature
-// level.
-func (v *View) HaveAllLevel(level wire.Level) bool {
-	for _, seat := range v.Seats {
-		if v.levels[seat.ID] < level {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(v.Peers, func(p Peer) bool { return p.TakesPart() && p.Tag.Level < level })
 }

@@ -4,8 +4,8 @@
 // table. The one exception is the time at which a voter saw each renewal. That time affects only
 // when the leader proposes an expiry.
 //
-// The commands, their fields and their results must match release 0.4. Voters running 0.4 ignore
-// unknown fields, so no result may depend on a field that was added later.
+// The commands, their fields and their results must match the previous release. Its voters ignore
+// unknown fields, so no result may depend on a field that they lack.
 package table
 
 import (
@@ -90,7 +90,7 @@ func Restore(snapshot []byte, now time.Time) (*Table, error) {
 	for name, l := range stored.Leases {
 		if l != nil {
 			l.name = name
-			l.HolderTTL = cmp.Or(l.HolderTTL, min(l.TTL, wire.MaxTTL)) // Voters of 0.4 and 0.5 drop this field.
+			l.HolderTTL = cmp.Or(l.HolderTTL, min(l.TTL, wire.MaxTTL)) // Snapshots of 0.4 and 0.5 lack this field.
 			l.seen = now
 			t.state.Leases[name] = l
 			t.byToken[l.Token] = l

@@ -23,7 +23,6 @@ func (s *service) renew(r request) {
 		renewed = append(renewed, token)
 		if !s.renewInMemory(token) {
 			needsLog = true
-			s.lengthen(token)
 		}
 	}
 	if needsLog {
@@ -53,20 +52,6 @@ func (s *service) isEnding(lease string) bool {
 	return s.expiring[lease] || s.releasing[claim{lease, s.table.HolderOf(lease)}] > 0
 }
 
-// lengthen raises a lease's TTL in the log to Config.Horizon, if a voter on an old release
-// prevented that at grant time.
-func (s *service) lengthen(token uint64) {
-	timing, exists := s.table.Timing(token)
-	_, isGranting := s.granting[timing.Lease]
-	if !exists || isGranting || s.isEnding(timing.Lease) {
-		return
-	}
-	grant := s.memory.grant(timing.Lease, s.table.HolderOf(timing.Lease), s.table.Describe(timing.Lease).Member, timing.Holder)
-	if grant.TTL > timing.Logged && s.propose(grant) {
-		s.granting[timing.Lease] = grant
-	}
-}
-
 // An instant is a reading of both clocks, because the monotonic one may stop while the machine is
 // suspended.
 type instant struct{ monotonic, wall time.Time }
@@ -83,7 +68,6 @@ type memory struct {
 	// The table may only assume one, after a snapshot of an older release (rule G17).
 	promised map[uint64]time.Duration
 
-	areAllAble   bool    // All possible leaders renew in memory (G14). This matters for fast takeovers, not safety.
 	checkpointAt instant // checkpointAt is when the pending checkpoint was proposed, or zero if none is pending.
 }
 
@@ -106,7 +90,7 @@ func (m *memory) since(i instant) time.Duration {
 
 func (m *memory) grant(lease, holder, member string, ttl time.Duration) table.Command {
 	c := table.Command{Op: table.OpAcquire, Lease: lease, Holder: holder, Member: member, TTL: ttl}
-	if m.areAllAble && m.cfg.Horizon > ttl {
+	if m.cfg.Horizon > ttl {
 		c.TTL = m.cfg.Horizon
 		c.HolderTTL = ttl
 	}

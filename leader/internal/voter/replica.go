@@ -145,7 +145,6 @@ func (r *replica) tick(view *roster.View) {
 	}
 	r.checkLeadership()
 	if r.leads() {
-		r.service.memory.areAllAble = view.HaveAllLevel(wire.LevelMemory)
 		r.service.tick()
 		r.succession.tick(view, r.conf, r.table.Seats(r.conf.Voters), r.table.Epoch())
 	}

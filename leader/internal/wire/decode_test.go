@@ -54,7 +54,7 @@ var samples = []struct {
 	},
 	{
 		"tag", `{"slow":true,"level":1,"pause":"new","changes":{"since":4,"index":6,"holders":[{"lease":"job","name":"","member":"","token":0}]}}`,
-		Tag{Slow: true, Level: LevelEviction, Pause: PauseNew, Changes: Changes{Since: 4, Index: 6, Holders: []Holder{{Lease: "job"}}}},
+		Tag{Slow: true, Level: 1, Pause: PauseNew, Changes: Changes{Since: 4, Index: 6, Holders: []Holder{{Lease: "job"}}}},
 	},
 }
 

@@ -86,12 +86,8 @@ type Tag struct {
 // the log, so that voters of any release have the same table.
 type Level uint8
 
-// LevelEviction is the level of a leader that evicts holders, hides their secrets and publishes
-// Changes. Leaders of release 0.4 have the level 0.
-const LevelEviction Level = 1
-
-// LevelMemory is the level of a voter that, as a leader, renews leases in its memory and knows
-// OpYield. From this level on, voters publish their level also while they do not lead.
+// LevelMemory is the level of all supported releases. Members of release 0.11 evict, watch and renew
+// in memory only beside voters that publish it.
 const LevelMemory Level = 2
 
 // A Pause says why a group grants and renews nothing. It is empty while the group works normally.

@@ -45,8 +45,8 @@ const (
 	OpRenew   Op = "renew"   // OpRenew renews the leases with Tokens.
 	OpRelease Op = "release" // OpRelease ends Lease if Holder has it.
 	OpStatus  Op = "status"
-	OpEvict   Op = "evict" // OpEvict refuses all further renewals of Lease with Token. It needs LevelEviction.
-	OpYield   Op = "yield" // OpYield evicts the holder only if a contender waits for Lease. It needs LevelMemory.
+	OpEvict   Op = "evict" // OpEvict refuses all further renewals of Lease with Token.
+	OpYield   Op = "yield" // OpYield evicts the holder only if a contender waits for Lease.
 )
 
 // The requests that any member with a Raft directory answers, even if it is not the leader.
@@ -193,7 +193,7 @@ type Status struct {
 // MaxEnded limits the length of History.Ended.
 const MaxEnded = 64
 
-// A History says what the leader has seen since its election. A leader of release 0.4 sends none.
+// A History says what the leader has seen since its election.
 // All durations are ages at the time of the reply, and a grant before the election has the age
 // Span.
 type History struct {
