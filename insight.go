@@ -9,7 +9,6 @@ import (
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/insight"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/storage"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -77,25 +76,17 @@ func (i nodeInsight) EndpointsVersion() insight.EndpointsVersion {
 
 func (i nodeInsight) NextEndpoints() <-chan struct{} { return i.node.members.resolved.changed.Next() }
 
+func (i nodeInsight) Usable(service string) any {
+	members := i.node.members
+	return members.services.of(members.view()).usable(service)
+}
+
 func (i nodeInsight) Fence(service string) catalog.Fence {
 	members := i.node.members
 	return members.services.of(members.view()).presentFence(service)
 }
 
 func (i nodeInsight) Peers() []tcplink.Peer { return i.node.connections.peers() }
-
-func (i nodeInsight) AnswersAccess(ctx context.Context, member ID) (bool, error) {
-	if member == i.node.Self().ID {
-		return true, nil
-	}
-	theirs, err := i.node.features.Of(ctx, member)
-	return theirs.Has(feature.Access), err
-}
-
-func (i nodeInsight) IsTooOldForFirstKey(ctx context.Context, member ID) bool {
-	theirs, err := i.node.features.Of(ctx, member)
-	return err == nil && !theirs.Has(feature.KeyAdoption)
-}
 
 func (i nodeInsight) SetRetiredKeys(ends map[string]time.Time) {
 	i.node.loop.DoIfOpen(func() {

@@ -148,7 +148,7 @@ func BenchmarkMapHeap(b *testing.B) {
 				before, now := heap(), time.Now()
 				m, store := &Map{}, &replica.Store{}
 				store.Changed = func(e *replica.Entry) { m.change(e) }
-				for i := 0; store.Usage().Bytes < replica.MaxShare; i++ {
+				for i := 0; store.Usage().Bytes < replica.MaxBytes/4; i++ {
 					e := &replica.Entry{Map: "sessions", Key: fmt.Sprintf("key-%05x", i), Value: make([]byte, size)}
 					assert.Must(b, store.TakeRecords(now, store.AppendRecord(nil, e)))
 				}

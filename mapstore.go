@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"maps"
-	"math/rand/v2"
 	"strings"
 	"time"
 	"weak"
@@ -49,7 +48,7 @@ type openMap struct {
 }
 
 func newStore(self ID, merge map[string]MergeFunc) *replica.Store {
-	return &replica.Store{Writer: writerOf(self), Merge: merge, Random: rand.Uint64}
+	return &replica.Store{Writer: writerOf(self), Merge: merge}
 }
 
 // writerOf returns the number that identifies a member in the stamps of its entries.
@@ -60,7 +59,7 @@ func writerOf(id ID) uint64 {
 }
 
 // connect starts to replicate a store, and passes its changes to the open maps.
-func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, maxItem int, j replication.Joining) {
+func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, j replication.Joining) {
 	s.wereSaved = store.Usage().Entries > 0
 	s.open = make(map[string]openMap)
 	store.Changed = func(e *replica.Entry) {
@@ -70,7 +69,7 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, maxItem
 	}
 	store.Outdated = func(*replica.Entry) { s.setAside(store) }
 	s.replicated = replication.NewMaps(s.cluster, store, replication.MapsConfig{
-		Period: protocol.Period, RoundTrip: protocol.RoundTrip, MaxItem: maxItem, Now: s.now, WrongClock: s.wrongClock,
+		Period: protocol.Period, RoundTrip: protocol.RoundTrip, Now: s.now, WrongClock: s.wrongClock,
 		WriterOf: writerOf, Joining: j,
 	})
 }
@@ -163,7 +162,7 @@ func (s *sharedMaps) diagnose(now time.Time, whyLate string) {
 		text = whyLate
 	case now.Sub(s.refusedAt) < problem.IncidentDuration:
 		text = fmt.Sprintf("the copies of the maps may differ, because entries were refused: they pass the ceiling of %d bytes in all "+
-			"or %d for a merged value, or a clock is more than a day off beside an older member", replica.Ceiling, replica.MaxMerged)
+			"or %d for a merged value", replica.Ceiling, replica.MaxMerged)
 	case status.Bytes > replica.MaxBytes:
 		text = fmt.Sprintf("the maps take %d bytes, and cannot grow beyond %d: delete some entries", status.Bytes, replica.MaxBytes)
 	case status.Oversized > 0:

@@ -45,11 +45,6 @@ type Member struct {
 // Addr returns where the member is reached. At most one member has an address.
 func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
 
-// Described reports whether the member has announced a name, tags or keys, and they are known.
-//
-// Deprecated: A member is listed together with its name and tags, see [Member.Name].
-func (m Member) Described() bool { return m.metadata != "" }
-
 // Gone reports whether the process of the member is proven gone: its machine has refused a
 // connection of this node. That is known within milliseconds of a crash, while the member is still
 // a suspect for [swim.Config.RestartGrace]. If the suspicion came first, there is a second

@@ -44,9 +44,9 @@ func TestMembersAnnounceTheirFeatures(t *testing.T) {
 	}{
 		"this version":               {feature.Ours, false},
 		"a later version":            {feature.Ours | 1<<63, false},
-		"dc9418c":                    {0, false},
+		"release 0.2":                {0, false},
 		"this version over a stream": {feature.Ours, true},
-		"dc9418c over a stream":      {0, true},
+		"release 0.2 over a stream":  {0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -55,10 +55,14 @@ func TestMembersAnnounceTheirFeatures(t *testing.T) {
 				nodetest.AnnounceFeatures(t, b, c.theirs)
 				network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return c.noDatagrams } })
 				nodetest.ForgetFeatures(a)
-				got, err := nodetest.Part[*peer.Features](a).Of(t.Context(), b.Self().ID)
-				assert.Must(t, err)
-				assert.Equal(t, "their features", got, c.theirs)
-				assert.Equal(t, "our features are known there", nodetest.Part[*peer.Features](b).Has(a.Self().ID, feature.Ours), true)
+				err := nodetest.Part[*peer.Features](a).Greet(t.Context(), b.Self().ID)
+				assert.Equal(t, "is too old", errors.Is(err, peer.ErrTooOld), c.theirs == 0)
+				if c.theirs != 0 {
+					assert.Must(t, err)
+				}
+				time.Sleep(2 * time.Second)
+				isRefused := slices.ContainsFunc(a.Problems(), func(p selkie.Problem) bool { return p.Kind == selkie.ProblemRefused })
+				assert.Equal(t, "has the problem", isRefused, c.theirs == 0)
 			})
 		})
 	}
@@ -68,21 +72,10 @@ func TestFeaturesEndWithTheIdentity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		a, b := nodetest.Pair(t, network)
-		before := b.Self().ID
-		_, err := nodetest.Part[*peer.Features](a).Of(t.Context(), before)
-		assert.Must(t, err)
-		assert.Must(t, b.Close())
-
-		time.Sleep(time.Minute)
-		assert.Equal(t, "the features of a member that is down are kept", nodetest.Part[*peer.Features](a).Has(before, feature.Announces), false)
-	})
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		a, b := nodetest.Pair(t, network)
 		assert.Must(t, b.Close())
 		nodetest.Start(t, network, parttest.Addr(1))
 		nodetest.ForgetFeatures(a)
-		_, err := nodetest.Part[*peer.Features](a).Of(t.Context(), b.Self().ID)
+		err := nodetest.Part[*peer.Features](a).Greet(t.Context(), b.Self().ID)
 		assert.WantError(t, "the next process answers for the last", err, selkie.ErrNotMember)
 	})
 }
@@ -146,17 +139,10 @@ func TestRefusedEntriesAndBadMergesAreCounted(t *testing.T) {
 		a, b := nodetest.Pair(t, mem.NewNetwork(), func(c *selkie.Config) {
 			c.Merge = map[string]selkie.MergeFunc{"merged": func(string, []byte, []byte) []byte { panic("a bug") }}
 		})
-		var store replica.Store
-		ahead, err := store.Write(time.Now().AddDate(1, 0, 0), "m", "k", []byte{})
-		if err := errors.Join(err, a.Map("merged").Set("k", []byte("a")), b.Map("merged").Set("k", []byte("b"))); err != nil {
-			t.Fatal(err)
-		}
-		nodetest.OnLoop(t, b, func() {
-			_, err = nodetest.Part[*loop.Loop](b).Core().AddBroadcast(store.Gossip(ahead), nodetest.Part[*loop.Loop](b).Outbox())
-		})
+		err := errors.Join(a.Map("merged").Set("k", []byte("a")), b.Map("merged").Set("k", []byte("b")))
 		time.Sleep(time.Second)
-		if s := a.Stats(); err != nil || s.EntriesRefused == 0 || s.BadMerges == 0 {
-			t.Errorf("%d entries were refused, %d merges were bad, %v", s.EntriesRefused, s.BadMerges, err)
+		if s := a.Stats(); err != nil || s.BadMerges == 0 {
+			t.Errorf("%d merges were bad, %v", s.BadMerges, err)
 		}
 	})
 }
@@ -553,35 +539,6 @@ func TestBrokenConnectionIsAHint(t *testing.T) {
 		nodes[2].Close()
 		time.Sleep(900 * time.Millisecond)
 		nodetest.WantState(t, nodes[0], parttest.Addr(2), selkie.Down)
-	})
-}
-
-// Rule 11.6.
-func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
-	nodetest.InRack(t, 8, func(t *testing.T, r *nodetest.Rack) {
-		older := nodetest.Start(t, r.Network, parttest.Addr(8), nodetest.WithKeys(parttest.KeyA))
-		nodetest.OnLoop(t, older, func() {
-			cfg := nodetest.Part[*loop.Loop](older).Core().Config()
-			cfg.HoldStreams = false
-			nodetest.Part[*peer.Features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
-			assert.Must(t, nodetest.Part[*loop.Loop](older).Core().Configure(cfg, nodetest.Part[*loop.Loop](older).Outbox()))
-		})
-		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
-		time.Sleep(5 * time.Second)
-		seen := nodetest.Record(t, older)
-		for i := 1; i < 8; i++ {
-			assert.Must(t, r.Nodes[i].Close())
-			time.Sleep(time.Second / 2)
-			r.Start(i)
-			time.Sleep(5 * time.Second)
-			assert.Equal(t, "the older member has seen", seen.Kinds(parttest.Addr(i)), "restarted")
-		}
-		assert.Equal(t, "streams that it has refused", older.Stats().StreamsRefused, 0)
-
-		assert.Must(t, older.Leave(t.Context()))
-		time.Sleep(time.Second)
-		assert.Must(t, r.Nodes[7].Close())
-		assert.AtMost(t, "until one is gone", r.Until(7, []int{7}, selkie.Member.Gone), 100*time.Millisecond)
 	})
 }
 

@@ -1,7 +1,6 @@
 package selkie
 
 import (
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -12,11 +11,7 @@ var _ swim.StateHandler[ID] = payloads{}
 
 // Receive implements [swim.BroadcastHandler].
 func (p payloads) Receive(item []byte, sender ID) (swim.Key, bool, error) {
-	n := p.node
-	if replica.IsItem(item) && !n.wire.Foreign() {
-		return n.maps.replicated.HandleGossip(item, sender == n.core.Self().ID)
-	}
-	return n.deliveries.HandleGossip(item, sender)
+	return p.node.deliveries.HandleGossip(item, sender)
 }
 
 // Wants implements [swim.BroadcastHandler]. Every member passes payloads on.
@@ -42,8 +37,5 @@ func (p payloads) Compare(digest uint64, _ int) []byte {
 
 // Exchange implements [swim.StateHandler].
 func (p payloads) Exchange(item []byte, from ID, room int) ([][]byte, error) {
-	if replica.IsForStore(item) {
-		return p.node.maps.replicated.HandleItem(from, item, room)
-	}
 	return p.node.metadata.Exchange(item, from, room)
 }

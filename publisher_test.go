@@ -172,7 +172,7 @@ func TestUnansweredMemberIsAPeerOnlyWithMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
 		assert.Must(t, p.core.HandleUpdate(swim.Update[ID]{Member: parttest.Alive(parttest.Ann)}, p.loop.Outbox()))
-		assert.Must(t, p.core.SendState(parttest.Ann, replica.WantAll(), p.loop.Outbox()))
+		assert.Must(t, p.core.SendState(parttest.Ann, []byte("item"), p.loop.Outbox()))
 		time.Sleep(2 * p.core.Config().Period)
 		publish(parttest.Alive(parttest.Ben))
 		assert.Equal(t, "peers without it", len(p.peers()), 1)

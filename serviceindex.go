@@ -89,8 +89,6 @@ func (x *serviceIndex) offersOf(name string) *offers {
 	return stored.(*offers)
 }
 
-func (x *serviceIndex) endpoints(name string) []Endpoint { return slices.Clone(x.usable(name)) }
-
 // usable returns the usable offers that the service's fence admits. The caller must not change
 // them.
 func (x *serviceIndex) usable(name string) []Endpoint {

@@ -121,15 +121,6 @@ func (n *Node) Drain(reason string) error {
 // set. The errors are those of [Node.Offer].
 func (n *Node) Resume() error { return n.metadata.Resume() }
 
-// Endpoints returns the offers of a service that are [Member.Usable], sorted by address, in a new
-// slice. It takes no lock. [Node.Watch] has an event for each change.
-//
-// Deprecated: Use [Node.Resolve]. Endpoints is empty while this node joins or is cut off, and lacks
-// servers whose agent restarts.
-func (n *Node) Endpoints(name string) []Endpoint {
-	return n.members.services.of(n.members.view()).endpoints(name)
-}
-
 // OwnersOf is [Node.Owners] among the active members that offer a service and are not drained. A
 // failure moves no keys, so callers should use [EndpointSet.ForKey], which skips the owners that
 // cannot serve.

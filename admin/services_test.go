@@ -42,7 +42,7 @@ func TestClientDrainsAndResumesAProgram(t *testing.T) {
 	}
 	lists("web", false, "[]")
 	lists("", true, "[{db 10.0.0.1:80 ann 10.0.0.1:1 false no disk; drained: update false false false 0 } {web 10.0.0.1:80 ann 10.0.0.1:1 false drained: update false false false 0 }]")
-	if self, err = c.Resume(ctx); err != nil || len(node.Endpoints("web")) != 1 || self.Name() != "ann" {
+	if self, err = c.Resume(ctx); err != nil || len(nodetest.Usable(node, "web")) != 1 || self.Name() != "ann" {
 		t.Errorf("resumed %v: %v", self, err)
 	}
 	for _, name := range []string{"../members", ".", "web?all"} {
@@ -91,8 +91,8 @@ func TestUsableOffersAreTheEndpointsWhileAMemberDies(t *testing.T) {
 			var all []client.Service
 			synctest.Wait()
 			assert.Must(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/services?all", "").Body.Bytes(), &all))
-			if isUsable := len(all) == 1 && all[0].Usable; isUsable != (len(node.Endpoints("web")) == 1) {
-				t.Fatalf("the API has %v, and the node %v", all, node.Endpoints("web"))
+			if isUsable := len(all) == 1 && all[0].Usable; isUsable != (len(nodetest.Usable(node, "web")) == 1) {
+				t.Fatalf("the API has %v, and the node %v", all, nodetest.Usable(node, "web"))
 			}
 			if seen[fmt.Sprint(all)] = true; i == 0 {
 				assert.Must(t, other.Close())

@@ -75,7 +75,6 @@ func disturb(w *world, seed uint64) {
 	for _, m := range w.members {
 		w.onStart(m)
 	}
-	// A leader of release 0.6 would confirm the longer TTL from memory, so mixed seeds lack this.
 	if seed%7 == 0 && !isMixed(seed) && w.leader() != nil {
 		w.raiseTTLAfterRollback(w.between(15*time.Second, wire.MaxTTL))
 	}
@@ -121,15 +120,14 @@ func (w *world) removeAwaitedMembers() {
 
 // drawRelease returns the release of a voter, or the empty string for the present one.
 func drawRelease(w *world, isMixed bool) string {
-	// Every seed makes this draw, so a list of another length would change all their plans.
-	release := []string{"", "", "", "0.8", "0.7", "0.6", "0.4", "0.5", "0.10"}[w.random.IntN(9)]
-	if !isMixed {
+	// Every seed makes this draw, so another range would change all their plans.
+	if w.random.IntN(9) < 3 || !isMixed {
 		return ""
 	}
-	return release
+	return previousRelease
 }
 
-// isMixed reports whether some voters of a seed are of earlier releases.
+// isMixed reports whether some voters of a seed are of the previous release.
 func isMixed(seed uint64) bool { return seed%3 == 0 }
 
 // allKnowTheHolder reports whether each member is led to the holder of the lease "job".
@@ -138,10 +136,9 @@ func (w *world) allKnowTheHolder() bool {
 	if holder == nil || leader == nil {
 		return false
 	}
-	publishes := leader.group.report().Tag.Level >= wire.LevelEviction
 	return !slices.ContainsFunc(w.members, func(m *member) bool {
 		seen := m.seen.Load()
-		return m.resolve("job") != holder.member.name || publishes && seen != nil && seen.holder.Token != holder.token
+		return m.resolve("job") != holder.member.name || seen != nil && seen.holder.Token != holder.token
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -106,7 +107,7 @@ func TestThePrimaryAnswers(t *testing.T) {
 		time.Sleep(time.Minute)
 		answer, err := askPrimary(t.Context(), node, group, []byte("Who is the primary?"))
 		must(t, err)
-		if endpoints := node.Endpoints("primary"); string(answer) != "I am" || len(endpoints) != 1 {
+		if endpoints := nodetest.Usable(node, "primary"); string(answer) != "I am" || len(endpoints) != 1 {
 			t.Errorf("the answer is %q, and the endpoints are %v", answer, endpoints)
 		}
 	})

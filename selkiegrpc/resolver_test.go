@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/selkiegrpc"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -147,7 +148,7 @@ func TestCallsNeverFailFromTheStartAndWithoutGossip(t *testing.T) {
 		}
 		s.network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
 		s.answering(conn, 90*time.Second)
-		if usable := s.caller.Endpoints("greeter"); len(usable) > 0 {
+		if usable := nodetest.Usable(s.caller, "greeter"); len(usable) > 0 {
 			s.t.Errorf("the caller was not cut off: it has %v", usable)
 		}
 	})

@@ -13,11 +13,6 @@ type Change struct {
 	Before, After                     swim.Update[ID] // as sent to other members
 	Knew, Knows                       bool            // whether the record existed before, and exists now
 	UnconfirmedBefore, UnconfirmedNow bool            // down for the owner only
-
-	// LoneBefore and LoneNow equal UnconfirmedBefore and UnconfirmedNow.
-	//
-	// Deprecated: Use UnconfirmedBefore and UnconfirmedNow.
-	LoneBefore, LoneNow bool
 }
 
 // About returns the address of the member.
@@ -113,7 +108,6 @@ func (d *changeLog) emit(n *Node, before, now []loggedRecord) {
 		if young {
 			c.After, c.UnconfirmedNow, c.Knows = now[0].update(), now[0].unconfirmed, true
 		}
-		c.LoneBefore, c.LoneNow = c.UnconfirmedBefore, c.UnconfirmedNow
 		if !old || !young || before[0] != now[0] {
 			n.world.emit(Event{Node: n.number, Kind: EventChange, Cause: n.world.step, Change: c})
 		}

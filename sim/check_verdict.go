@@ -73,9 +73,6 @@ func (o *oracle) noteRefusals(n *Node) {
 		known.closed = true
 		s.suspicions[known.id.Node] = known
 	}
-	if _, ok := n.core.Older(); ok {
-		s.olderUntil = s.now
-	}
 }
 
 // checkGrace checks the verdict on a member whose process is gone (S41). It needs the grace, or
@@ -84,9 +81,6 @@ func (o *oracle) noteRefusals(n *Node) {
 func (o *oracle) checkGrace(n *Node, known *suspicion, accusers int) {
 	s := &n.seen
 	lasted, grace := s.now.Sub(known.since), s.cfg.RestartGrace
-	if s.olderUntil >= known.since {
-		grace -= s.cfg.RoundTrip
-	}
 	if l := o.life(known.id); known.closed && l != nil && l.hasVerdict(known.inc) {
 		grace = 0
 	}

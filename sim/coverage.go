@@ -87,7 +87,6 @@ var (
 	coverRotated           = newPoint("rotation finished", "The key of a cluster was replaced.")
 
 	coverStreamBroken    = newPoint("stream broken", "A held stream ended without an announcement.")
-	coverOlderHeard      = newPoint("older heard", "A node was told of a member that holds no streams.")
 	coverEarlyVerdict    = newPoint("early verdict", "A member was declared down without a wait for its refutation.")
 	coverStrangerDialled = newPoint("stranger dialled", "A member that was never reached was dialled.")
 

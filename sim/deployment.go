@@ -9,7 +9,7 @@ import (
 // of held streams need such calm times in between. In the last quarter, firewalls refuse all
 // connections.
 func (s *planner) deployment() {
-	steps := []func() time.Duration{s.quickRestart, s.restartBesideOlder, s.killHalf, s.killSeed, s.leaveAndEnd, s.resetOnce}
+	steps := []func() time.Duration{s.quickRestart, s.killHalf, s.killSeed, s.leaveAndEnd, s.resetOnce}
 	s.rng.shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
 	s.at = 0
 	s.takeSteps(steps, s.plan.For/4*3)
@@ -39,12 +39,6 @@ func (s *planner) step(f Fault) time.Duration {
 func (s *planner) quickRestart() time.Duration {
 	c := &s.plan.Config
 	return s.step(Fault{Kind: FaultCrash, Nodes: s.sample(1), For: s.rng.duration(1, max(c.RestartGrace, c.RoundTrip))})
-}
-
-func (s *planner) restartBesideOlder() time.Duration {
-	roundTrip, calm := s.plan.Config.RoundTrip, s.calm()
-	s.add(Fault{Kind: FaultCrash, At: calm, Nodes: s.sample(1), For: s.rng.duration(roundTrip/2, roundTrip)})
-	return s.step(Fault{Kind: FaultDowngrade, Nodes: s.some(50), For: calm + 2*s.period})
 }
 
 func (s *planner) killHalf() time.Duration {

@@ -97,10 +97,9 @@ const (
 	FaultClockRate FaultKind = "clock-rate" // clocks are Amount parts per million fast
 	FaultClockStep FaultKind = "clock-step" // clocks jump by Amount
 
-	FaultReset     FaultKind = "reset"     // a middlebox resets the held streams of Nodes
-	FaultReject    FaultKind = "reject"    // a firewall rejects all that is sent to Nodes: by ICMP, or connections by a reset if Amount is 1
-	FaultLostICMP  FaultKind = "lost-icmp" // the ICMP messages of Nodes are lost
-	FaultDowngrade FaultKind = "downgrade" // Nodes restart without held streams, as members of release 0.2, and with them after For
+	FaultReset    FaultKind = "reset"     // a middlebox resets the held streams of Nodes
+	FaultReject   FaultKind = "reject"    // a firewall rejects all that is sent to Nodes: by ICMP, or connections by a reset if Amount is 1
+	FaultLostICMP FaultKind = "lost-icmp" // the ICMP messages of Nodes are lost
 
 	FaultJoin      FaultKind = "join"      // new nodes start at random times within For, with the seeds To
 	FaultLeave     FaultKind = "leave"     // Nodes leave, end Amount later unless that is zero, and start again after For
@@ -170,10 +169,9 @@ var faultEffects = map[FaultKind]faultEffect{
 	FaultClockRate: {node: nodeFault.clockRate},
 	FaultClockStep: {node: nodeFault.clockStep},
 
-	FaultReset:     {node: nodeFault.reset},
-	FaultReject:    {node: nodeFault.reject},
-	FaultLostICMP:  {node: nodeFault.loseICMP},
-	FaultDowngrade: {node: nodeFault.downgrade},
+	FaultReset:    {node: nodeFault.reset},
+	FaultReject:   {node: nodeFault.reject},
+	FaultLostICMP: {node: nodeFault.loseICMP},
 
 	FaultJoin:      {node: nodeFault.join, newNodes: true},
 	FaultLeave:     {node: nodeFault.leave},

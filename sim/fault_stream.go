@@ -37,21 +37,6 @@ func (p nodeFault) reject(r *PlanRun) func() {
 
 func (p nodeFault) loseICMP(*PlanRun) func() { return count(&p.n.firewall.noICMP) }
 
-// downgrade restarts a process without held streams, and with them when the fault ends.
-func (p nodeFault) downgrade(r *PlanRun) func() {
-	restart := func() {
-		if p.n.takesPart() {
-			r.startProcess(p.n, Boot{})
-		}
-	}
-	end := count(&p.n.downgrades)
-	restart()
-	return func() {
-		end()
-		restart()
-	}
-}
-
 // count adds one to a number of active faults, and returns the function that subtracts it again.
 func count(active *int) func() {
 	*active++

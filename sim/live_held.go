@@ -56,11 +56,6 @@ func (c *reporter) expects(promise string) bool {
 	return c.lasts(c.episode) && c.episode.afterCalm && c.promises.holds(promise)
 }
 
-// hasOlder reports whether the latest process of any node holds no streams.
-func (w *World) hasOlder() bool {
-	return slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.core != nil && !n.core.Config().HoldStreams })
-}
-
 // maxKilled is the number of processes that may be killed together for L17.
 const maxKilled = 8
 
@@ -71,7 +66,7 @@ func (c *reporter) expectAccusation(n *Node) {
 		return
 	}
 	p, w, e, id := c.promises, c.w, c.episode, n.core.Self().ID
-	if e.killed = append(e.killed, n); !c.expects("L17") || w.hasOlder() {
+	if e.killed = append(e.killed, n); !c.expects("L17") {
 		return
 	}
 	w.After(p.about["L17"].Bound, func() {
@@ -116,7 +111,7 @@ func (c *reporter) expectAnnounces(n *Node) {
 // grace.
 func (c *reporter) noteRestart(n *Node) {
 	p, w, last := c.promises, c.w, c.episode
-	quick := c.expects("L18") && len(last.killed) == 1 && last.killed[0] == n && w.now.Sub(last.began) <= p.quickRestart(w.hasOlder())
+	quick := c.expects("L18") && len(last.killed) == 1 && last.killed[0] == n && w.now.Sub(last.began) <= p.quickRestart()
 	c.disturb()
 	if c.restarted = nil; quick && p.spreadsRestarts() {
 		p.checked("L18")
@@ -187,14 +182,10 @@ func (p *promises) promiseHeld(cfg swim.Config) {
 }
 
 // quickRestart returns the longest time after which a new process is known everywhere before the
-// grace ends. The last notice must reach it. Older members have no grace, so there it must be back
-// before anybody dials.
-func (p *promises) quickRestart(withOlder bool) time.Duration {
+// grace ends. The last notice must reach it.
+func (p *promises) quickRestart() time.Duration {
 	cfg := &p.bounds.slow
 	limit := max(cfg.RestartGrace/2, cfg.RestartGrace-cfg.RoundTrip/4)
-	if withOlder {
-		limit = cfg.RoundTrip
-	}
 	return min(limit, cfg.LongestPause/2) - 4*p.delay
 }
 

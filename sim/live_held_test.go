@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -80,39 +79,16 @@ func TestRunningMemberIsDownOnlyIfAFirewallAnswersAsADeadProcess(t *testing.T) {
 	}
 }
 
-// Rules 11.1, 11.4 and 11.6.
+// Rules 11.1 and 11.4.
 func TestNeitherLeavesNorQuickRestartsAreDowns(t *testing.T) {
-	for _, older := range []Set{{}, {1, 5}} {
-		r, told := holdingRun(t, 8)
-		r.begin(Fault{Kind: FaultDowngrade, Nodes: older})
-		for i := range uint32(8) {
-			r.World.Run(6 * time.Second)
-			r.begin(Fault{Kind: FaultCrash, Nodes: Nodes(i), For: 480 * time.Millisecond})
-			r.World.Run(6 * time.Second)
-			r.begin(Fault{Kind: FaultLeave, Nodes: Nodes(i), For: 2 * time.Second, Amount: int64(time.Millisecond)})
-		}
-		if r.World.Run(10 * time.Second); told["down"] > 0 || told["left"] < 8*7 {
-			t.Errorf("older members %v: %v", older, told)
-		}
+	r, told := holdingRun(t, 8)
+	for i := range uint32(8) {
+		r.World.Run(6 * time.Second)
+		r.begin(Fault{Kind: FaultCrash, Nodes: Nodes(i), For: 480 * time.Millisecond})
+		r.World.Run(6 * time.Second)
+		r.begin(Fault{Kind: FaultLeave, Nodes: Nodes(i), For: 2 * time.Second, Amount: int64(time.Millisecond)})
 	}
-}
-
-// Rule 11.6.
-func TestAllKnowAnOlderMemberWhileThereIsOne(t *testing.T) {
-	r, _ := holdingRun(t, 12)
-	older := Nodes(3, 7, 8)
-	r.begin(Fault{Kind: FaultDowngrade, Nodes: older})
-	for {
-		r.World.Run(5 * time.Second)
-		for _, n := range r.World.nodes {
-			if id, ok := n.core.Older(); n.streams.on && (ok != (len(older) > 0) || ok && !slices.Contains(older, id.Node)) {
-				t.Errorf("%d knows %v (%v) of %v", n.number, id, ok, older)
-			}
-		}
-		if len(older) == 0 {
-			return
-		}
-		r.World.Node(older[0]).Crash()
-		older = older[1:]
+	if r.World.Run(10 * time.Second); told["down"] > 0 || told["left"] < 8*7 {
+		t.Error(told)
 	}
 }

@@ -176,7 +176,7 @@ var harms = map[FaultKind]harm{
 	FaultRestartOlder: harmLife, FaultLeave: harmLife, FaultRejoin: harmLife, FaultJoin: harmLife,
 	FaultDials: harmNodes, FaultPause: harmNodes, FaultFreeze: harmNodes, FaultBlock: harmNodes, FaultSlow: harmNodes, FaultLag: harmNodes,
 	FaultEarly: harmNodes, FaultGrain: harmNodes, FaultClockRate: harmNodes, FaultClockStep: harmNodes, FaultReuse: harmNodes,
-	FaultReset: harmNone, FaultLostICMP: harmNone, FaultDowngrade: harmLife, FaultReject: harmNodes,
+	FaultReset: harmNone, FaultLostICMP: harmNone, FaultReject: harmNodes,
 	FaultLink: harmPaths, FaultPartition: harmPaths, FaultRing: harmPaths,
 }
 

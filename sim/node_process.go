@@ -23,7 +23,6 @@ func (n *Node) Start(b Boot) {
 	if cfg == (swim.Config{}) {
 		cfg = w.profile.Wire.config(w.profile.Config, n.number)
 	}
-	cfg.HoldStreams = cfg.HoldStreams && n.downgrades == 0
 	var handler swim.BroadcastHandler[ID]
 	if n.Handler != nil {
 		handler = n.Handler()

@@ -9,11 +9,10 @@ import (
 // heldStreams are the streams of a process with [swim.Config.HoldStreams]. It treats them as
 // package selkie does.
 type heldStreams struct {
-	on    bool
-	self  ID           // the identity to which they belong
-	own   *streamEnd   // to the member of Core.Held
-	all   []*streamEnd // own, and those that were taken
-	older ID           // the last member that turned out to hold no streams
+	on   bool
+	self ID           // the identity to which they belong
+	own  *streamEnd   // to the member of Core.Held
+	all  []*streamEnd // own, and those that were taken
 }
 
 // maxTaken is how many streams of others a process holds.
@@ -35,7 +34,6 @@ func (n *Node) followHeld() {
 	if ok && s.own == nil {
 		n.openStream(to)
 	}
-	n.passOnOlder()
 }
 
 // openStream tries to open a stream to a member.
@@ -76,10 +74,7 @@ func (n *Node) takeStream(e *streamEnd) {
 	case self.ID != caller.with || self.State != swim.Alive || n.clusterNumber() != caller.n.clusterNumber() || taken == maxTaken:
 		e.breakOff()
 	case !s.on:
-		e.send(func() {
-			caller.n.streams.older = caller.with
-			caller.n.streamEnded(caller, false)
-		})
+		e.send(func() { caller.n.streamEnded(caller, false) })
 	default:
 		e.open = true
 		s.all = append(s.all, e)
@@ -87,7 +82,6 @@ func (n *Node) takeStream(e *streamEnd) {
 			caller.open = true
 			caller.n.handleStream(caller.with, swim.StreamOpened)
 		})
-		n.passOnOlder()
 	}
 }
 
@@ -156,34 +150,6 @@ func (n *Node) handleStream(with ID, event swim.StreamEvent) {
 	n.enter(input{kind: inputStream})
 	n.core.HandleStream(with, event, (*effects)(n))
 	n.exit(nil)
-}
-
-// passOnOlder offers the core the older members that are known, while it has none. It names the one
-// that the core has on all streams.
-func (n *Node) passOnOlder() {
-	s := &n.streams
-	if s.older != (ID{}) {
-		n.core.NoteOlder(s.older)
-	}
-	for _, e := range s.all {
-		if e.heard != (ID{}) {
-			n.core.NoteOlder(e.heard)
-		}
-	}
-	older, ok := n.core.Older()
-	if !ok {
-		return
-	}
-	for _, e := range s.all {
-		if e.open && e.told != older {
-			e.told = older
-			e.send(func() {
-				n.world.oracle.coverage.hit(coverOlderHeard)
-				e.other.heard = older
-				e.other.n.passOnOlder()
-			})
-		}
-	}
 }
 
 // breakStreams breaks the streams of a process that ends.

@@ -23,13 +23,11 @@ type owner struct {
 }
 
 func newOwner(n *Node) *owner {
-	rng := newRNG(n.world.seed, "owner", uint64(n.number), uint64(n.epoch))
 	o := &owner{payloadVersions: payloadVersions{}, n: n, last: make(map[[2]string]*replica.Entry)}
 	// Wall clocks are wrong by up to ten hours.
 	wrong := newRNG(n.world.seed, "wall clock", uint64(n.number)).duration(-10*time.Hour, 10*time.Hour)
 	o.wall = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).Add(wrong)
 	o.store.Writer = uint64(n.number) + 1
-	o.store.Random = rng.src.Uint64
 	o.store.Changed = o.changed
 	return o
 }
@@ -68,7 +66,7 @@ func (o *owner) Exchange(item []byte, from ID, room int) ([][]byte, error) {
 	self := o.n.core.Self()
 	o.names.SetOwn(ownerName(self.ID), self.Metadata, metadataOf(self))
 	switch {
-	case replica.IsItem(item):
+	case replica.IsMetadata(item):
 		return o.names.Exchange(o.now(), item, room)
 	case bytes.HasPrefix(item, []byte{itemRecords}):
 		return nil, o.store.TakeRecords(o.now(), item[1:])

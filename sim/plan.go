@@ -36,11 +36,6 @@ type Plan struct {
 	// Restart starts those healed nodes again that have crashed or left.
 	Restart bool `json:",omitempty"`
 
-	// Core, if not nil, replaces Healed. Plans that this package returns have only Healed.
-	//
-	// Deprecated: Use Healed.
-	Core Set `json:",omitzero"`
-
 	removedRules []string // that its file asks for
 }
 
@@ -59,11 +54,6 @@ type Result struct {
 	// Promises lists the promises of liveness and accuracy: their time limits, and the
 	// reasons why some did not apply to this run.
 	Promises []Promise
-
-	// Marks equals Coverage.
-	//
-	// Deprecated: Use Coverage.
-	Marks map[string]int
 }
 
 // Run runs the plan. Trace, if not nil, is called for every event.
@@ -106,7 +96,6 @@ type PlanRun struct {
 
 // Begin creates the world of a plan and starts its nodes. Call Run on the result.
 func (p Plan) Begin(trace func(Event)) *PlanRun {
-	p = p.upgraded()
 	profile := p.profile().watched()
 	w := New(p.Seed, profile)
 	w.Trace = trace
@@ -162,7 +151,6 @@ func (r *PlanRun) result() Result {
 		NodeHours:  report.MemberSeconds / 3600,
 		Invalid:    cmp.Or(r.plan.unsupported(), w.oracle.invalid(len(r.plan.Faults))),
 		Coverage:   coverage,
-		Marks:      coverage,
 		Report:     report,
 		Promises:   r.promises.list(),
 	}

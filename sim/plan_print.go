@@ -8,7 +8,6 @@ import (
 // String returns the plan as text. The first line describes the cluster, the second the
 // settings that differ from the profile. Each fault has a line of its own.
 func (p Plan) String() string {
-	p = p.upgraded()
 	var b strings.Builder
 	usual := p.usual()
 	fmt.Fprintf(&b, "seed %d  profile %s  nodes %d  form %v  for %v", p.Seed, p.profile().Name, p.Nodes, p.Form, p.For)

@@ -75,7 +75,7 @@ func TestReleasedPlansLoadWhole(t *testing.T) {
 			for line := range strings.Lines(readReleased(t, file)) {
 				wantWhole[Plan](t, line)
 				for _, f := range fromJSON[Plan](t, line).Faults {
-					if _, known := faultEffects[f.Kind]; !known && f.Kind != "damage" {
+					if _, known := faultEffects[f.Kind]; !known && f.Kind != "damage" && f.Kind != "downgrade" {
 						t.Errorf("fault %q cannot run", f.Kind)
 					}
 				}

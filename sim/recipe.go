@@ -270,9 +270,6 @@ var recipes = [...]recipe{
 	{"lost-icmp", false, func(s *planner) { s.crashBehind(Fault{Kind: FaultLostICMP}) }},
 	{"proxy", false, func(s *planner) { s.crashBehind(Fault{Kind: FaultKernel, Amount: int64(KernelProxy)}) }},
 	{"power", false, func(s *planner) { s.crashBehind(Fault{Kind: FaultKernel, Amount: int64(KernelSilent)}) }},
-	{"downgrade", false, func(s *planner) {
-		s.add(Fault{Kind: FaultDowngrade, For: s.most, Nodes: s.some(50)})
-	}},
 	{"pause", false, func(s *planner) { s.nodes(FaultPause, 30, 0) }},
 	{"stutter", false, func(s *planner) {
 		s.add(Fault{Kind: FaultPause, For: s.while(), Nodes: s.some(20), Every: s.periods(1, 10), Each: s.rng.logTime(s.period/100, s.period)})

@@ -59,7 +59,6 @@ func (s script) run(seed uint64, trace func(Event)) Result {
 		Hash:       w.hash,
 		NodeHours:  w.Report().MemberSeconds / 3600,
 		Coverage:   coverage,
-		Marks:      coverage,
 		Report:     w.Report(),
 		Invalid:    w.invalid,
 	}

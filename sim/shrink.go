@@ -32,7 +32,7 @@ func Shrink(p Plan, invariant string, more func(tries int) bool) (Plan, Result) 
 		}
 		return result
 	}}
-	return s.shrink(p.upgraded(), invariant)
+	return s.shrink(p, invariant)
 }
 
 // A shrinker searches for a smaller plan.

@@ -17,7 +17,6 @@ type streamEnd struct {
 	closed bool // nothing arrives any more
 
 	lastArrival swim.Instant // of what was sent to it
-	told, heard ID           // the older members that it has named, and was told of
 }
 
 const (

@@ -20,7 +20,6 @@ func (c *Core[ID, Addr]) Stats() Stats {
 	s.Down = c.members.byState[Down]
 	s.Left = c.members.byState[Left]
 	s.Unconfirmed = c.members.byState[countUnconfirmed]
-	s.Lone, s.LoneVerdicts = s.Unconfirmed, s.UnconfirmedVerdicts
 	s.Health = c.health.score
 	s.Backlog = c.queue.updates.len()
 	s.Broadcasts = len(c.queue.payloads.items)

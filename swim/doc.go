@@ -48,7 +48,7 @@
 //   - Tune and observe: [Core.Config], [Core.Configure], [Core.Stats], [Core.HandleDial] and [Core.AwaitRestarts].
 //
 // You can ignore the rest, which serves selkie's own node, memberlist module and simulator: Age, AnnounceOnce, Believe,
-// Clone, GossipTo, HandleStream, HandleUpdate, Hash, Held, NoteOlder, Older, Probing, Reached, Reading, SendState, Steer,
+// GossipTo, HandleStream, HandleUpdate, Hash, Held, Probing, Reached, Reading, SendState, Steer,
 // Sync, Unanswered and UseConnections.
 //
 // # Departures from the paper

@@ -4,36 +4,12 @@ import "time"
 
 // This file decides how long a member whose process is gone stays a suspect.
 
-// noteOlder remembers an active member that gives no grace, unless one is known.
-func (t *suspicions[ID, Addr]) noteOlder(id ID) {
-	if _, active := t.members.activeSlot(id); active && !t.hasOlder() {
-		t.older = id
-		t.knowsOlder = true
-	}
-}
-
-func (t *suspicions[ID, Addr]) hasOlder() bool {
-	if !t.knowsOlder {
-		return false
-	}
-	_, active := t.members.activeSlot(t.older)
-	return active
-}
-
-// olderDelay returns how long a broken stream is kept to ourselves. Rule 11.6.
-func (t *suspicions[ID, Addr]) olderDelay() time.Duration {
-	if t.hasOlder() {
-		return t.cfg.RoundTrip
-	}
-	return 0
-}
-
-// grace returns how much of [Config.RestartGrace] is left when a suspicion begins. Rule 11.4.
+// grace returns the [Config.RestartGrace] that applies. Rule 11.4.
 func (t *suspicions[ID, Addr]) grace() time.Duration {
 	if !t.watchesStreams() {
 		return 0
 	}
-	return max(t.cfg.RestartGrace-t.olderDelay(), 0)
+	return max(t.cfg.RestartGrace, 0)
 }
 
 // shortenIfClosed ends the wait for a refutation that cannot come, once a second member accuses.

@@ -53,14 +53,6 @@ func (c *Core[ID, Addr]) HandleStream(with ID, event StreamEvent, rt Runtime[ID]
 	c.finish()
 }
 
-// NoteOlder notes that a member does not know of [Config.RestartGrace], as those of release 0.2. It
-// does nothing if the member is not active, or if [Core.Older] has one already.
-func (c *Core[ID, Addr]) NoteOlder(id ID) { c.suspicions.noteOlder(id) }
-
-// Older returns a member of [Core.NoteOlder] while it is active. Drivers pass it on over their held
-// streams.
-func (c *Core[ID, Addr]) Older() (id ID, ok bool) { return c.suspicions.older, c.suspicions.hasOlder() }
-
 // holdsStreams reports whether rules 11.1 and 11.6 apply, on which the other members rely.
 func (e *env[ID]) holdsStreams() bool { return e.cfg.HoldStreams && !e.limits.Datagrams }
 
@@ -217,8 +209,7 @@ func (h *holds[ID, Addr]) repeatNews(next *record[ID]) {
 	}
 }
 
-// test begins to test the port of a member. Older members would declare it down too soon, so they
-// must not hear of it earlier than from a probe. Rules 11.2 and 11.6.
+// test begins to test the port of a member. Rule 11.2.
 func (h *holds[ID, Addr]) test(r *record[ID], isGuess bool) {
 	if !h.watchesStreams() {
 		return
@@ -234,7 +225,7 @@ func (h *holds[ID, Addr]) test(r *record[ID], isGuess bool) {
 	if len(h.tests) == maxPortTests {
 		h.tests = slices.Delete(h.tests, 0, 1)
 	}
-	h.tests = append(h.tests, portTest[ID]{id: r.id, begin: h.now.Add(h.suspicions.olderDelay()), isGuess: isGuess})
+	h.tests = append(h.tests, portTest[ID]{id: r.id, begin: h.now, isGuess: isGuess})
 	h.advance(&h.tests[len(h.tests)-1])
 	h.armTests()
 }

@@ -86,7 +86,7 @@ func TestAttemptsToHoldAStreamBecomeRarer(t *testing.T) {
 	c.wantMember(ring[0].name, ring[0].name+" alive 0")
 }
 
-// Rule 11.6. Only this member can find out whether the next one is older.
+// Rule 11.6.
 func TestStreamIsHeldButNotWatchedIfARefusalProvesNothing(t *testing.T) {
 	for _, cfg := range []Config{{}, {HoldStreams: true, IgnoreRefusals: true}, {HoldStreams: true, LongestPause: Off}} {
 		c := newTestCore(t, cfg, "a", "b")
@@ -128,27 +128,23 @@ func TestBrokenStreamIsFollowedByDialsAndAccusesNobody(t *testing.T) {
 	c.wantThat("the owner is told", strings.Contains(c.told(), "gone "+caller.name))
 }
 
-// Rules 11.3, 11.4 and 11.6.
+// Rules 11.3 and 11.4.
 func TestTimeFromARefusalToTheVerdict(t *testing.T) {
 	const ms = time.Millisecond
 	for _, test := range []struct {
-		grace                         time.Duration
-		isClosed, isShared, withOlder bool
-		want                          time.Duration
+		grace              time.Duration
+		isClosed, isShared bool
+		want               time.Duration
 	}{
-		{0, false, false, false, 750 * ms},
-		{0, true, true, false, 750 * ms},
-		{0, true, true, true, 250 * ms},
-		{100 * ms, false, true, false, 250 * ms},
-		{100 * ms, true, true, false, 100 * ms},
-		{Off, true, false, false, 250 * ms},
-		{Off, false, true, false, 250 * ms},
-		{Off, true, true, false, 10 * ms}, // the step of the test
+		{0, false, false, 750 * ms},
+		{0, true, true, 750 * ms},
+		{100 * ms, false, true, 250 * ms},
+		{100 * ms, true, true, 100 * ms},
+		{Off, true, false, 250 * ms},
+		{Off, false, true, 250 * ms},
+		{Off, true, true, 10 * ms}, // the step of the test
 	} {
 		c, ring := newHolder(t, Config{RestartGrace: test.grace})
-		if test.withOlder {
-			c.NoteOlder(ring[2])
-		}
 		if c.HandleDial(ring[0], DialRefused, c.out); test.isClosed {
 			c.HandleDial(ring[0], DialClosed, c.out)
 		}
@@ -250,26 +246,6 @@ func TestFirewallOfTheMemberAfterADeadOneAccusesNobody(t *testing.T) {
 	c.HandleStream(ring[1], StreamBroken, c.out)
 	c.HandleDial(ring[1], DialRefused, c.out)
 	c.wantMember(ring[1].name, ring[1].name+" suspect 0 by a")
-}
-
-// Rule 11.6.
-func TestBrokenStreamWaitsWhileAnOlderMemberIsActive(t *testing.T) {
-	c, ring := newHolder(t, Config{})
-	c.NoteOlder(who{"stranger", 1})
-	c.NoteOlder(ring[2])
-	c.NoteOlder(ring[3])
-	older, ok := c.Older()
-	c.wantThat("the first active one counts", ok && older == ring[2])
-	c.HandleStream(ring[0], StreamBroken, c.out)
-	c.run(c.cfg.RoundTrip - 1)
-	c.wantThat("no dial", len(c.dials()) == 0)
-	c.run(1)
-	c.wantThat("a dial", len(c.dials()) == 1)
-
-	equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[2].name, 1, Left, 0)), nil)
-	c.HandleStream(ring[3], StreamBroken, c.out)
-	_, ok = c.Older()
-	c.wantThat("a dial at once after it has left", !ok && len(c.dials()) == 1)
 }
 
 // Rule 11.7.

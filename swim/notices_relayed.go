@@ -46,7 +46,7 @@ func (n *notices[ID, Addr]) mayRelayNotice(r *record[ID]) bool {
 	case r.isDoubted() || n.suspicions.proofOf(r) == ProofRefused:
 		return false
 	}
-	// A relay of release 0.10 or earlier would ping any number of invented addresses.
+	// A relay of another implementation would ping any number of invented addresses.
 	return r.takesNotices() || n.relayedInVain < maxInVain
 }
 

@@ -131,7 +131,7 @@ func (s *syncer[ID, Addr]) compare(ours, theirs Digest) bool {
 		s.fruitless = 0
 	}
 	wait := 4 * s.members.size().spread
-	if ours.Stable && theirs.isStable() {
+	if ours.Stable && theirs.Stable {
 		wait = 0
 	}
 	began, agreed := timeSince(s.began, s.now), timeSince(s.lastEqual, s.now)

@@ -73,7 +73,7 @@ func TestEndpointsOfAMemberThatIsDownStayListed(t *testing.T) {
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		assert.Must(t, a.Offer(nodetest.Web))
 		assert.Must(t, b.Offer(nodetest.Web))
-		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return len(n.Endpoints("web")) == 2 })
+		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return len(nodetest.Usable(n, "web")) == 2 })
 		assert.Must(t, b.Close())
 		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Down) == 1 })
 		w := httptest.NewRecorder()

@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/selkiehttp"
 )
 
@@ -170,7 +171,7 @@ func caller(ctx context.Context, cfg selkie.Config) error {
 	go func() {
 		for range node.Watch(ctx) {
 			r := record{Began: time.Now()}
-			for _, e := range node.Endpoints("web") {
+			for _, e := range nodetest.Usable(node, "web") {
 				r.Usable = append(r.Usable, e.Addr.Addr())
 			}
 			printRecord(r)

@@ -38,16 +38,14 @@ type Node interface {
 	// NextEndpoints returns a channel that is closed when the node's pings may have changed its
 	// endpoints, which causes no event.
 	NextEndpoints() <-chan struct{}
+	// Usable returns the offers of a service that are usable by the member list alone, as a
+	// []selkie.Endpoint that must not be changed.
+	Usable(service string) any
 	// Fence returns the fence that the node applies to the offers of a service.
 	Fence(service string) catalog.Fence
 
 	// Peers returns the certificates that other members have presented, sorted by address.
 	Peers() []tcplink.Peer
-	// AnswersAccess finds out whether a member can be asked whom it admits.
-	AnswersAccess(ctx context.Context, member swim.ID) (bool, error)
-	// IsTooOldForFirstKey asks a member whether its release lacks selkie.NoKey. It returns false if
-	// the member does not answer.
-	IsTooOldForFirstKey(ctx context.Context, member swim.ID) bool
 	// SetRetiredKeys gives the node the ends of the grace periods of retired keys by ID, for its
 	// saved state and for members that ask whom it admits. The map must not change afterwards.
 	SetRetiredKeys(ends map[string]time.Time)

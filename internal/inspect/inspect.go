@@ -1,6 +1,5 @@
 // Package inspect has the requests that every node answers itself: for its version, for the members
-// that it reaches, and for whom it admits. They are plain requests with a reserved payload, because
-// agents of release 0.2 send and answer the first two that way.
+// that it reaches, and for whom it admits. They are plain requests with a reserved payload.
 package inspect
 
 import (
@@ -49,7 +48,7 @@ type Survey struct {
 	Digest uint32           `json:"digest"` // of the active addresses
 
 	// Paths has the results with up to 6 of the active members. It is nil if the question names
-	// members, and in answers of release 0.2.
+	// members.
 	Paths map[string]Paths `json:"paths"`
 	// Problems has only the kinds: the texts name files and commands.
 	Problems []string `json:"problems"`
@@ -63,8 +62,7 @@ type Paths struct {
 	IsStreamUntried bool `json:"stream_untried,omitempty"` // the transport has no streams
 }
 
-// ParseSurvey reads an answer. It is not ok if a program on release 0.2 has answered in place of
-// its node.
+// ParseSurvey reads an answer. It is not ok if the answer is no survey.
 func ParseSurvey(text []byte) (s Survey, ok bool) {
 	err := json.Unmarshal(text, &s)
 	return s, err == nil && s.RTTs != nil

@@ -1,19 +1,18 @@
 package replica
 
 import (
-	"slices"
 	"testing"
 	"time"
 )
 
 // These tests go to the exact limits of times and sizes.
 
-func lone() *Store { return &Store{Writer: 1, Random: func() uint64 { return 1 }} }
+func lone() *Store { return &Store{Writer: 1} }
 
 func TestStampMayBeExactlyADayAhead(t *testing.T) {
 	s := lone()
 	edge := &Entry{Key: "edge", Value: []byte{}, Stamp: Stamp{timeOf(start.Add(MaxAhead)), 2}}
-	if _, err := s.Exchange(start, edge.Append(nil), packet); err != nil {
+	if err := s.TakeRecords(start, s.AppendRecord(nil, edge)); err != nil {
 		t.Fatal(err)
 	}
 	s.Set(start.Add(2*MaxAhead), "", "wrong", nil)
@@ -36,22 +35,14 @@ func TestDeletionIsRememberedForItsWholeTime(t *testing.T) {
 	}
 	s.Run(sweepEvery)
 	if s.Sweep(start); s.Digest(start) != 0 || len(s.accounts.byWriter) != 0 {
-		t.Errorf("after the next sweep there are %d entries and %d accounts", s.index.count, len(s.accounts.byWriter))
+		t.Errorf("after the next sweep there are %d entries and %d accounts", s.live.count, len(s.accounts.byWriter))
 	}
 	for pause, want := range map[time.Duration]bool{Remembered: false, Remembered + time.Millisecond: true} {
 		x := lone()
 		x.noteMeeting(start)
-		if x.noteMeeting(start.Add(pause)); x.past.unasked != want {
+		if x.noteMeeting(start.Add(pause)); (x.past.away != 0) != want {
 			t.Errorf("after %v it is alone since %v", pause, x.past.away)
 		}
-	}
-}
-
-func TestSketchFromTheDistantPastDeletesNothing(t *testing.T) {
-	s := lone()
-	s.Set(start.Add(-2*Remembered), "m", "key", nil)
-	if _, err := s.Exchange(start, lone().sketchOf(start, span{}, firstCells, packet), packet); err != nil || s.index.count != 1 {
-		t.Errorf("%d entries, %v", s.index.count, err)
 	}
 }
 
@@ -74,34 +65,6 @@ func TestMergedValueMustBeStable(t *testing.T) {
 		if _, ok := tryMerge(f, "key", []byte{1}, []byte{2}); ok != (name != "not idempotent") {
 			t.Errorf("%s: accepted: %v", name, ok)
 		}
-	}
-}
-
-func TestItemsBeginWith16To31(t *testing.T) {
-	for first, want := range map[byte]bool{15: false, 16: true, 31: true, 32: false} {
-		if IsItem([]byte{first}) != want {
-			t.Errorf("%d is an item: %v", first, !want)
-		}
-	}
-}
-
-func TestAnswerHasALimitedNumberOfFullItems(t *testing.T) {
-	s, e := lone(), &Entry{Value: make([]byte, packet-entryHead)}
-	if got := len(appendEntries(nil, slices.Values(slices.Repeat([]*Entry{e}, 20)), packet)); got != maxAnswer {
-		t.Errorf("%d entries", got)
-	}
-	s.exchange.peeler.Theirs = make([]uint64, 2*packet)
-	if got := len(s.difference(packet)); got != maxAnswer/2 {
-		t.Errorf("%d wants", got)
-	}
-}
-
-func TestSpanMayBeSmallerThanABucket(t *testing.T) {
-	var x index
-	x.add(&Entry{sum: 0x1230 << 48})
-	x.add(&Entry{sum: 0x1240 << 48})
-	if got := slices.Collect(x.in(span{12, 0x123})); len(got) != 1 {
-		t.Errorf("%d entries", len(got))
 	}
 }
 

@@ -15,14 +15,13 @@ const packet = 1200 // bytes
 
 // A cluster is stores that exchange items over a network without a delay.
 type cluster struct {
-	t       *testing.T
-	isOlder bool // the stores gossip and sketch as release 0.2 does, instead of sending records and repairing
-	now     time.Time
-	stores  []*Store
-	skew    []time.Duration // of the clocks
-	rnd     *rand.Rand
-	loss    int // of 100 items
-	bytes   int // that were sent, with 60 for each item
+	t      *testing.T
+	now    time.Time
+	stores []*Store
+	skew   []time.Duration // of the clocks
+	rnd    *rand.Rand
+	loss   int // of 100 items
+	bytes  int // that were sent, with 60 for each item
 }
 
 func newCluster(t *testing.T, size int) *cluster {
@@ -31,18 +30,6 @@ func newCluster(t *testing.T, size int) *cluster {
 		c.stores = append(c.stores, c.newStore(i))
 	}
 	return c
-}
-
-func newOlderCluster(t *testing.T, size int) *cluster {
-	c := newCluster(t, size)
-	c.isOlder = true
-	return c
-}
-
-// inBothProtocols runs a test with today's protocol, and with that of release 0.2.
-func inBothProtocols(t *testing.T, size int, test func(*testing.T, *cluster)) {
-	t.Run("today", func(t *testing.T) { test(t, newCluster(t, size)) })
-	t.Run("release 0.2", func(t *testing.T) { test(t, newOlderCluster(t, size)) })
 }
 
 // Set is Write for a value that may be empty.
@@ -55,7 +42,7 @@ func (s *Store) Delete(now time.Time, name, key string) (*Entry, error) {
 }
 
 func (c *cluster) newStore(writer int) *Store {
-	return &Store{Writer: uint64(writer + 1), Random: c.rnd.Uint64}
+	return &Store{Writer: uint64(writer + 1)}
 }
 
 func (c *cluster) clock(i int) time.Time { return c.now.Add(c.skew[i]) }
@@ -80,16 +67,10 @@ func (c *cluster) spread(from int, e *Entry) {
 
 func (c *cluster) hand(from, to int, e *Entry) {
 	c.t.Helper()
-	var err error
-	if c.isOlder {
-		if change := c.stores[from].Gossip(e); !c.lost(change) {
-			_, err = c.stores[to].Receive(c.clock(to), change)
+	if record := c.stores[from].AppendRecord(nil, e); !c.lost(record) {
+		if err := c.stores[to].TakeRecords(c.clock(to), record); err != nil {
+			c.t.Fatal(err)
 		}
-	} else if record := c.stores[from].AppendRecord(nil, e); !c.lost(record) {
-		err = c.stores[to].TakeRecords(c.clock(to), record)
-	}
-	if err != nil {
-		c.t.Fatal(err)
 	}
 }
 
@@ -101,11 +82,7 @@ func (c *cluster) lost(item []byte) bool {
 // compare lets one store compare with another, and carries all that follows.
 func (c *cluster) compare(a, b int) {
 	c.t.Helper()
-	switch {
-	case !c.stores[a].Differs(c.clock(a), c.stores[b].Digest(c.clock(b))):
-	case c.isOlder:
-		c.sketch(a, b)
-	default:
+	if c.stores[a].Differs(c.clock(a), c.stores[b].Digest(c.clock(b))) {
 		c.repair(a, b)
 	}
 }
@@ -130,37 +107,35 @@ func (c *cluster) settle(most int) {
 }
 
 func (c *cluster) areEqual() bool {
-	first := &c.stores[0].index
-	return !slices.ContainsFunc(c.stores, func(s *Store) bool { return s.index.sum != first.sum || s.index.count != first.count })
+	first := &c.stores[0].live
+	return !slices.ContainsFunc(c.stores, func(s *Store) bool { return s.live.sum != first.sum || s.live.count != first.count })
 }
 
 func TestLostChangesAreFound(t *testing.T) {
-	inBothProtocols(t, 20, func(t *testing.T, c *cluster) {
-		c.loss = 30
-		for i := range 1000 {
-			from := c.rnd.IntN(len(c.stores))
-			key := fmt.Sprint(c.rnd.IntN(100))
-			if c.rnd.IntN(4) == 0 {
-				c.spread(from, c.delete(from, key))
-				continue
-			}
-			c.spread(from, c.set(from, key, fmt.Sprint(i)))
+	c := newCluster(t, 20)
+	c.loss = 30
+	for i := range 1000 {
+		from := c.rnd.IntN(len(c.stores))
+		key := fmt.Sprint(c.rnd.IntN(100))
+		if c.rnd.IntN(4) == 0 {
+			c.spread(from, c.delete(from, key))
+			continue
 		}
-		c.settle(60)
-		if c.stores[0].index.count != 100 {
-			t.Errorf("%d entries, not 100", c.stores[0].index.count)
-		}
-	})
+		c.spread(from, c.set(from, key, fmt.Sprint(i)))
+	}
+	c.settle(60)
+	if c.stores[0].live.count != 100 {
+		t.Errorf("%d entries, not 100", c.stores[0].live.count)
+	}
 }
 
 func TestNewcomerGetsEverything(t *testing.T) {
-	inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
-		for i := range 5000 {
-			c.set(0, fmt.Sprint("key ", i), "some value")
-		}
-		c.settle(10)
-		if most := 3 * c.stores[0].Usage().Bytes; c.bytes > most {
-			t.Errorf("%d bytes, at most %d are allowed", c.bytes, most)
-		}
-	})
+	c := newCluster(t, 2)
+	for i := range 5000 {
+		c.set(0, fmt.Sprint("key ", i), "some value")
+	}
+	c.settle(10)
+	if most := 3 * c.stores[0].Usage().Bytes; c.bytes > most {
+		t.Errorf("%d bytes, at most %d are allowed", c.bytes, most)
+	}
 }

@@ -64,10 +64,7 @@ type past struct {
 	ran time.Duration // how long this copy has run, in all processes
 
 	swept, back time.Duration // the running time of the last sweep, and of the end of the absence
-	returned    uint64        // when the absence ended
 	saved       time.Time
-	unasked     bool // we are back, and have not compared entries with anybody yet
-	hasRecords  bool // we have met a member that takes records
 
 	// agreed is when our copy was last equal to another one. Unlike met, it is no earlier than the
 	// deletions that we had then, and it advances while we run, so it holds even if our wall clock
@@ -89,33 +86,19 @@ func (p *past) inherit(h history) {
 	p.forgotten = max(p.forgotten, h.forgotten)
 }
 
-// knownSince returns since when we know of all deletions.
-func (p *past) knownSince() uint64 {
-	if p.away != 0 {
-		return cmp.Or(p.returned, p.met)
-	}
-	return p.since
-}
-
 // noteMeeting notes that we are not alone.
 func (s *Store) noteMeeting(now time.Time) {
 	p, t := &s.past, s.time(now)
 	switch {
 	case p.met != 0 && t > p.met+ticks(Remembered):
 		p.away = cmp.Or(p.away, p.met)
-		p.returned = t
 		p.back = p.ran
-		p.unasked = true
 	case p.ran > p.back+backTime:
 		p.away = 0
-		p.unasked = false
 		p.keptAfter = nil
 	}
 	p.since = cmp.Or(p.since, t)
 	p.met = t
-	if !p.hasRecords && now.Sub(p.saved) > Remembered/3 { // or after a crash we would tell older members that we were away
-		s.SaveHistory(now)
-	}
 }
 
 // noteAgreement notes that we have all that another copy has.
@@ -143,7 +126,6 @@ func (p *past) isNew(e *Entry) bool { return p.keptAfter != nil && e.own > *p.ke
 func (s *Store) meet(now time.Time, theirs history) {
 	s.noteMeeting(now)
 	p := &s.past
-	p.hasRecords = true
 	// The cluster forgets a deletion only after it has run for Remembered, so we were away if we
 	// cannot have had it.
 	if p.away == 0 && p.agreed.time != 0 && theirs.forgotten > p.agreed.time {
@@ -163,7 +145,7 @@ func (s *Store) Run(elapsed time.Duration) { s.past.ran += elapsed }
 // Sweep lets the deletions expire that are due, and forgets the oldest.
 func (s *Store) Sweep(now time.Time) {
 	p := &s.past
-	if p.ran < p.swept+sweepEvery || s.accounts.deletions == 0 && s.tree.count-s.index.count <= maxExpired {
+	if p.ran < p.swept+sweepEvery || s.accounts.deletions == 0 && s.tree.count-s.live.count <= maxExpired {
 		return
 	}
 	p.swept = p.ran

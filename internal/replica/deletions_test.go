@@ -91,14 +91,11 @@ func TestYoungerClusterOutdatesNothing(t *testing.T) {
 	c.want(2, "a", "x")
 }
 
-func TestDeletionsTakeNoRoomOfValuesUnlessOlderMembersCountThem(t *testing.T) {
+func TestDeletionsTakeNoRoomOfValues(t *testing.T) {
 	s := lone()
 	s.Delete(start, "m", "k")
-	s.accounts.byWriter[s.Writer] = account{room: room{deletions: MaxShare}}
-	for _, s.HasOlder = range []bool{true, false} {
-		if _, err := s.Set(start, "m", "new", nil); errors.Is(err, ErrFull) != s.HasOlder {
-			t.Errorf("beside older members: %v: %v", s.HasOlder, err)
-		}
+	if _, err := s.Set(start, "m", "new", nil); err != nil {
+		t.Error(err)
 	}
 	s.accounts.deletions = MaxBytes
 	_, unknown := s.Delete(start, "m", "unknown")

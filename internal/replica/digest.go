@@ -37,10 +37,10 @@ type Summary struct {
 
 // Summary returns the summary of this moment.
 func (s *Store) Summary() Summary {
-	if s.index.count == 0 {
+	if s.live.count == 0 {
 		return Summary{}
 	}
-	return Summary{max(1, s.index.sum>>17) << 1, s.comparison.changed}
+	return Summary{max(1, s.live.sum>>17) << 1, s.comparison.changed}
 }
 
 // Digest sums up the entries in 48 bits. It is 0 if there is none.

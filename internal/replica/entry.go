@@ -18,7 +18,7 @@ type Entry struct {
 	Value    []byte // nil if the key was deleted
 	Stamp    Stamp
 	// Written is the latest write that went into a merged value, whose Stamp is that of the last
-	// deletion of its key. Its Writer is 0 beside members of release 0.2, which do not know it.
+	// deletion of its key. Its Writer is 0 if it comes from the files of release 0.2.
 	Written Stamp
 
 	sum     uint64        // a hash of the map, key, value and stamp
@@ -26,7 +26,7 @@ type Entry struct {
 	expires time.Duration // of a deletion, in the running time of the store; 0 if it has expired
 	own     uint64        // the number of our latest write to the key; 0 if there was none
 	// revision orders merged values with the same Written, for members without the merge function. It is
-	// part of no hash, because release 0.3 does not know it.
+	// part of no hash.
 	revision uint8
 }
 
@@ -78,7 +78,7 @@ func (s Stamp) Compare(o Stamp) int {
 // size returns the bytes that an entry counts as.
 func (e *Entry) size() int { return Overhead + len(e.Map) + len(e.Key) + len(e.Value) }
 
-// Append appends the entry as an item that [Store.Exchange] takes.
+// Append appends the entry as an item.
 func (e *Entry) Append(b []byte) []byte { return e.append(b, itemEntry) }
 
 func (e *Entry) append(b []byte, kind byte) []byte {

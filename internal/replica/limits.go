@@ -19,8 +19,6 @@ const (
 	MaxBytes = 64 << 20
 	// Overhead is how many bytes an entry counts as more than its map, key and value have.
 	Overhead = 64
-	// MaxShare is the most of MaxBytes that one member may write beside members of release 0.2, which refuse more.
-	MaxShare = MaxBytes / 4
 	// MaxRate is how often a member may write in a second.
 	MaxRate = 2000
 	// MaxBurst is how often it may write at once.
@@ -59,12 +57,7 @@ func (s *Store) Usage() Usage {
 type accounts struct {
 	room
 	entries, oversized int
-	byWriter           map[uint64]account
-}
-
-type account struct {
-	room
-	changes rate // that we pass on by gossip
+	byWriter           map[uint64]room
 }
 
 // A room is the bytes of some entries.
@@ -94,11 +87,10 @@ func (a *accounts) count(e *Entry, sign int) {
 		a.oversized += sign
 	}
 	if a.byWriter == nil {
-		a.byWriter = make(map[uint64]account)
+		a.byWriter = make(map[uint64]room)
 	}
 	writer := e.latest().Writer
-	w := a.byWriter[writer]
-	w.room = w.with(e, sign)
+	w := a.byWriter[writer].with(e, sign)
 	if a.byWriter[writer] = w; w.total() == 0 {
 		delete(a.byWriter, writer)
 	}
@@ -121,27 +113,18 @@ func checkSizes(e *Entry) error {
 }
 
 // checkWrite returns an error if a write of ours may not replace the entry before it, which may be nil.
-// A write that needs no more room is always allowed. Members of release 0.2 count deletions as values.
-func (a *accounts) checkWrite(e, before *Entry, hasOlder bool) error {
-	writer := e.latest().Writer
-	all, own := a.with(e, 1).with(before, -1), a.byWriter[writer].with(e, 1)
-	if before != nil && before.latest().Writer == writer {
-		own = own.with(before, -1)
-	}
+// A write that needs no more room is always allowed.
+func (a *accounts) checkWrite(e, before *Entry) error {
+	all := a.with(e, 1).with(before, -1)
 	grows := all.values > a.values
 	if !grows && all.total() <= a.total() {
 		return nil
-	}
-	if hasOlder {
-		all.values, own.values, grows = all.total(), own.total(), true
 	}
 	switch {
 	case len(e.Value) > MaxValue:
 		return beyond(ErrTooBig, "the merged value would have", len(e.Value), MaxValue)
 	case grows && all.values > MaxBytes:
 		return beyond(ErrFull, "the maps would take", all.values, MaxBytes)
-	case hasOlder && own.values > MaxShare:
-		return beyond(ErrFull, "the share of this member would take", own.values, MaxShare)
 	case all.deletions > MaxBytes:
 		return beyond(ErrFull, "the deletions of the last three days would take", all.deletions, MaxBytes)
 	}
@@ -157,16 +140,6 @@ func (a *accounts) checkCeiling(e, before *Entry) error {
 		return beyond(ErrFull, "the maps and deletions would take", all, Ceiling)
 	}
 	return nil
-}
-
-// mayGossip reports whether a writer has not written too often, and counts a change.
-func (a *accounts) mayGossip(now time.Time, writer uint64) bool {
-	w, ok := a.byWriter[writer]
-	if ok {
-		ok = w.changes.take(now, 1, MaxRate, MaxBurst)
-		a.byWriter[writer] = w
-	}
-	return ok
 }
 
 // A rate limits how much may happen in a second.

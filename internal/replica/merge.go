@@ -34,8 +34,8 @@ func (s *Store) resolve(ours, theirs *Entry) *Entry {
 }
 
 // laterMerged returns the entry whose value a member without the merge function keeps. The latest write has all
-// that its writer had seen, and a higher revision has more that was merged into it. Members of older releases
-// count no revisions, and then the longer value is the best guess.
+// that its writer had seen, and a higher revision has more that was merged into it. Between equal revisions,
+// the longer value is the best guess.
 func laterMerged(a, b *Entry) *Entry {
 	order := cmp.Or(
 		a.Written.Compare(b.Written), cmp.Compare(a.revision, b.revision),
@@ -125,9 +125,6 @@ func (e *Entry) outlives(deletion Stamp) bool {
 // mergeWrite merges the entry before, which may be nil, into a write of ours.
 func (s *Store) mergeWrite(e, before *Entry) {
 	e.Stamp, e.Written = Stamp{}, e.Stamp
-	if s.HasOlder { // their deletions do not follow Written, and would get lost
-		e.Written.Writer = 0
-	}
 	if before != nil {
 		e.Stamp, e.Value = before.Stamp, s.merge(before, e)
 	}

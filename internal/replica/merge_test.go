@@ -95,27 +95,3 @@ func TestStoresWithoutTheFunctionConverge(t *testing.T) {
 		}
 	}
 }
-
-func TestRepairReportsValuesThatNoRevisionOrders(t *testing.T) {
-	c := newCluster(t, 3).withFunction(2, smallest)
-	c.set(0, "k", "a")
-	c.set(1, "k", "later")
-	c.push(1, 2, "k")
-	c.push(0, 1, "k")
-	c.stores[1].Get("m", "k").revision = 0 // as in release 0.3
-	if r := c.repair(2, 1); r.Disputed == nil || len(r.Sent) != 1 {
-		t.Errorf("disputed: %v; sent: %v", r.Disputed, r.Sent)
-	}
-	if r := c.repair(2, 1); r.Disputed != nil || len(r.Sent) != 0 || !c.areEqual() {
-		t.Errorf("after the revision was raised: disputed: %v; sent: %v", r.Disputed, r.Sent)
-	}
-}
-
-func TestStoreWithoutTheFunctionTakesAGrownValueFromRelease02(t *testing.T) {
-	c := newOlderCluster(t, 2).withFunction(1, union)
-	earlier := c.set(0, "k", "z")
-	c.push(0, 1, "k")
-	c.spread(0, c.set(0, "k", "a"))
-	c.spread(0, earlier)
-	c.want(1, "k", "az")
-}

@@ -70,6 +70,8 @@ const (
 	wantRate = 4
 	// maxMetadataAnswer is the most bytes that answer one want, and answerRate the most in a second.
 	maxMetadataAnswer, answerRate = 4 << 20, 64 << 20
+	// maxAnswer is how many items of the largest size answer one want.
+	maxAnswer = 8
 	// wantBytes is the size of a want for each entry that it asks for, if there is room.
 	wantBytes = 4
 	// lookupBytes is the cost of one lookup in a filter, in bytes of answers.
@@ -317,3 +319,12 @@ func (m *Metadata) store(e versioned) {
 }
 
 func (m *Metadata) item(owner string) []byte { return []byte(m.entries.get(owner).item) }
+
+// WantLarge reports whether an item says that some entries are larger than an item may be, and returns
+// the one that asks for them. It needs a way with more room.
+func WantLarge(item []byte) (want []byte, ok bool) {
+	if len(item) <= 1 || item[0] != itemLarge {
+		return nil, false
+	}
+	return slices.Clone(item[1:]), true
+}

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -29,18 +28,11 @@ type Repair struct {
 	wanted   []listed
 	offered  []uint64 // places
 
-	// WantsMore makes the next questions ask for four times as many bytes. Release 0.5 refuses
-	// them.
+	// WantsMore makes the next questions ask for four times as many bytes.
 	WantsMore bool
 
 	// Refused says that one side had no room for some entries, so that the copies still differ.
 	Refused bool
-	// Sent has the merged values that the other member lacked. Without their function it may have
-	// dropped them.
-	Sent []*Entry
-	// Disputed is a merged value of ours that differs from theirs for the same write, if we lack
-	// its function. A member of an older release may keep its own, whatever the revisions are.
-	Disputed *Entry
 }
 
 // A listed is an entry of the other member.
@@ -72,8 +64,7 @@ func (s *Store) NewRepair() *Repair { return &Repair{store: s} }
 // Put returns the start of a question that hands over entries. [Store.AppendRecord] appends them.
 func Put() []byte { return []byte{askPut} }
 
-// AskFunctions returns the question whose answer has the items of [Store.Functions]. Release 0.3
-// refuses it.
+// AskFunctions returns the question whose answer has the items of [Store.Functions].
 func AskFunctions() []byte { return []byte{askFunctions} }
 
 // IsTaken reports whether the answer to [Put] says that no entry was refused.
@@ -109,9 +100,7 @@ func (r *Repair) Next(now time.Time) (question []byte) {
 	case len(r.offered) > 0:
 		for question = Put(); len(r.offered) > 0 && len(question) < BatchSize; r.offered = r.offered[1:] {
 			for _, e := range s.tree.find(r.offered[0]) {
-				if question = s.AppendRecord(question, e); e.IsMerged() {
-					r.Sent = append(r.Sent, e)
-				}
+				question = s.AppendRecord(question, e)
 			}
 		}
 	case len(r.branches) > 0:
@@ -136,15 +125,12 @@ func (r *Repair) finish(now time.Time) {
 	p, before := &s.past, s.past.history
 	if r.theirs.witnessed(before) && (r.theirs.away == 0 || r.theirs.forgotten > p.away) {
 		p.away = 0
-		p.unasked = false
 		p.keptAfter = nil
 	}
 	if p.inherit(r.theirs); p.history != before {
 		s.SaveHistory(now)
 	}
-	if r.Disputed == nil {
-		s.comparison.vain = min(s.comparison.vain, 1)
-	}
+	s.comparison.vain = min(s.comparison.vain, 1)
 }
 
 // Handle takes the answer to the latest question. An error ends the repair.
@@ -233,31 +219,12 @@ func (r *Repair) handleRecords(now time.Time, answer []byte) error {
 		return ErrMalformed
 	}
 	r.Refused = r.store.takeRecords(now, answer[8:], r.theirs) != nil || r.Refused
-	if r.Disputed == nil && r.store.HasUnmerged() {
-		r.Disputed = r.store.disputed(answer[8:])
-	}
 	for _, w := range r.wanted[:count] {
 		if !r.store.has(w) { // ours is later, or both were merged
 			r.offered = append(r.offered, w.place)
 		}
 	}
 	r.wanted = r.wanted[count:]
-	return nil
-}
-
-// disputed returns a value that we have kept against one of some records for the same write, or
-// nil.
-func (s *Store) disputed(records []byte) *Entry {
-	for record := range Items(records) {
-		theirs, err := readRecord(record)
-		if err != nil || !theirs.IsMerged() || s.Merge[theirs.Map] != nil {
-			continue
-		}
-		ours := s.Get(theirs.Map, theirs.Key)
-		if ours != nil && ours.Written == theirs.Written && !bytes.Equal(ours.Value, theirs.Value) {
-			return ours
-		}
-	}
 	return nil
 }
 
@@ -319,4 +286,13 @@ func (s *Store) answerList(branches []byte) (answer []byte) {
 		answer = AppendItem(answer, list)
 	}
 	return answer
+}
+
+// readSums reads the numbers after the first byte of an item.
+func readSums(item []byte) (sums []uint64, ok bool) {
+	rest := item[1:]
+	for ; len(rest) >= 8; rest = rest[8:] {
+		sums = append(sums, binary.BigEndian.Uint64(rest))
+	}
+	return sums, len(rest) == 0
 }

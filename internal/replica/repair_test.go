@@ -194,7 +194,7 @@ func FuzzRecords(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		if again.Usage() != s.Usage() || again.tree.sum != s.tree.sum || again.index.sum != s.index.sum {
+		if again.Usage() != s.Usage() || again.tree.sum != s.tree.sum || again.live.sum != s.live.sum {
 			t.Errorf("%+v is loaded as %+v", s.Usage(), again.Usage())
 		}
 	})

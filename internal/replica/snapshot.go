@@ -38,6 +38,19 @@ func (s *Store) Import(now time.Time, snapshot []byte) (count int, first error) 
 	return count, first
 }
 
+// complete adds what the format of a snapshot lacks, as if the entry was written now.
+func (s *Store) complete(now time.Time, e *Entry) *Entry {
+	switch ours := s.Get(e.Map, e.Key); {
+	case e.Value != nil && s.Merge[e.Map] != nil:
+		e.Written = Stamp{Time: s.time(now)}
+	case e.Value != nil && ours != nil && ours.Stamp == e.Stamp: // it may be a merged value that is older or newer
+		e.Written = ours.Written
+	case e.Value == nil && (s.past.forgotten == 0 || e.Stamp.Time > s.past.forgotten):
+		e.expires = s.past.ran + Remembered
+	}
+	return e
+}
+
 // A snapshot is taken after each change of a member, so its size is limited.
 const (
 	// maxSmall is the size up to which a value is always in a snapshot.

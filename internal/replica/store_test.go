@@ -18,76 +18,72 @@ func (c *cluster) want(i int, key, value string) {
 
 // The clock of the second writer is half a day behind.
 func TestWriteAfterReadWins(t *testing.T) {
-	inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
-		c.skew[1] = -12 * time.Hour
-		c.spread(0, c.set(0, "a", "first"))
-		c.spread(1, c.set(1, "a", "second"))
-		c.want(0, "a", "second")
-		c.spread(1, c.delete(1, "a"))
-		c.want(0, "a", "")
-		c.spread(0, c.set(0, "a", "third"))
-		c.want(1, "a", "third")
-	})
+	c := newCluster(t, 2)
+	c.skew[1] = -12 * time.Hour
+	c.spread(0, c.set(0, "a", "first"))
+	c.spread(1, c.set(1, "a", "second"))
+	c.want(0, "a", "second")
+	c.spread(1, c.delete(1, "a"))
+	c.want(0, "a", "")
+	c.spread(0, c.set(0, "a", "third"))
+	c.want(1, "a", "third")
 }
 
 // Members that write at the same moment agree, whatever arrives first.
 func TestSimultaneousWritesEndEqual(t *testing.T) {
-	inBothProtocols(t, 3, func(t *testing.T, c *cluster) {
-		var changes []*Entry
-		for i := range c.stores {
-			changes = append(changes, c.set(i, "a", fmt.Sprint("of ", i)))
-		}
-		for i := range changes {
-			c.spread(i, changes[i])
-		}
-		for i := range c.stores {
-			c.want(i, "a", "of 2")
-		}
-	})
+	c := newCluster(t, 3)
+	var changes []*Entry
+	for i := range c.stores {
+		changes = append(changes, c.set(i, "a", fmt.Sprint("of ", i)))
+	}
+	for i := range changes {
+		c.spread(i, changes[i])
+	}
+	for i := range c.stores {
+		c.want(i, "a", "of 2")
+	}
 }
 
 func TestMemberThatWasAloneTakesTheOthersWord(t *testing.T) {
-	inBothProtocols(t, 3, func(t *testing.T, c *cluster) {
-		c.spread(0, c.set(0, "deleted", "x"))
-		c.spread(0, c.set(0, "kept", "x"))
-		c.settle(1)
-		for i := range c.stores {
-			c.compare(i, (i+1)%3) // they have met
-		}
-		c.hand(0, 1, c.delete(0, "deleted"))
-		for range 100 { // the third one is alone, and writes
-			c.pass(time.Hour, 0, 1, 2)
-			c.compare(0, 1)
-			c.compare(1, 0)
-		}
-		c.set(2, "new", "x")
-		c.settle(20)
-		for i := range c.stores {
-			c.want(i, "deleted", "")
-			c.want(i, "kept", "x")
-			c.want(i, "new", "x")
-		}
-		if n := c.stores[0].index.count; n != 2 {
-			t.Errorf("%d entries: the deletion is not forgotten", n)
-		}
-	})
+	c := newCluster(t, 3)
+	c.spread(0, c.set(0, "deleted", "x"))
+	c.spread(0, c.set(0, "kept", "x"))
+	c.settle(1)
+	for i := range c.stores {
+		c.compare(i, (i+1)%3) // they have met
+	}
+	c.hand(0, 1, c.delete(0, "deleted"))
+	for range 100 { // the third one is alone, and writes
+		c.pass(time.Hour, 0, 1, 2)
+		c.compare(0, 1)
+		c.compare(1, 0)
+	}
+	c.set(2, "new", "x")
+	c.settle(20)
+	for i := range c.stores {
+		c.want(i, "deleted", "")
+		c.want(i, "kept", "x")
+		c.want(i, "new", "x")
+	}
+	if n := c.stores[0].live.count; n != 2 {
+		t.Errorf("%d entries: the deletion is not forgotten", n)
+	}
 }
 
 // A newcomer does not know what was deleted before it came, so nobody takes its word.
 func TestNewcomerMakesNobodyForget(t *testing.T) {
-	inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
-		c.spread(0, c.set(0, "a", "x"))
-		c.settle(1)
-		c.compare(0, 1)
-		c.now = c.now.Add(200 * time.Hour)
-		c.stores[1] = c.newStore(1)
-		c.set(1, "b", "x")
-		c.settle(10)
-		for i := range c.stores {
-			c.want(i, "a", "x")
-			c.want(i, "b", "x")
-		}
-	})
+	c := newCluster(t, 2)
+	c.spread(0, c.set(0, "a", "x"))
+	c.settle(1)
+	c.compare(0, 1)
+	c.now = c.now.Add(200 * time.Hour)
+	c.stores[1] = c.newStore(1)
+	c.set(1, "b", "x")
+	c.settle(10)
+	for i := range c.stores {
+		c.want(i, "a", "x")
+		c.want(i, "b", "x")
+	}
 }
 
 // union merges sets of letters.
@@ -102,20 +98,19 @@ func union(_ string, a, b []byte) []byte {
 }
 
 func TestMergeFunctionKeepsBothWrites(t *testing.T) {
-	inBothProtocols(t, 8, func(t *testing.T, c *cluster) {
-		for _, s := range c.stores {
-			s.Merge = map[string]MergeFunc{"m": union}
-		}
-		for i := range c.stores {
-			c.set(i, "a", string(rune('a'+i)))
-		}
-		c.settle(20)
-		c.want(0, "a", "abcdefgh")
-		c.spread(0, c.delete(0, "a"))
-		c.spread(1, c.set(1, "a", "z"))
-		c.settle(20)
-		c.want(0, "a", "z")
-	})
+	c := newCluster(t, 8)
+	for _, s := range c.stores {
+		s.Merge = map[string]MergeFunc{"m": union}
+	}
+	for i := range c.stores {
+		c.set(i, "a", string(rune('a'+i)))
+	}
+	c.settle(20)
+	c.want(0, "a", "abcdefgh")
+	c.spread(0, c.delete(0, "a"))
+	c.spread(1, c.set(1, "a", "z"))
+	c.settle(20)
+	c.want(0, "a", "z")
 }
 
 // Of the values of a function that is of no use, the greater one counts.
@@ -126,16 +121,15 @@ func TestBadMergeFunctionIsContained(t *testing.T) {
 		"grows":           func(_ string, a, b []byte) []byte { return bytes.Join([][]byte{a, b}, nil) },
 		"returns nothing": func(string, []byte, []byte) []byte { return nil },
 	} {
-		inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
-			c.merging(f)
-			c.set(0, "a", "1")
-			c.set(1, "a", "2")
-			c.settle(10)
-			c.want(0, "a", "2")
-			if c.stores[0].Stats.BadMerges+c.stores[1].Stats.BadMerges == 0 {
-				t.Errorf("a function that %s is not counted", name)
-			}
-		})
+		c := newCluster(t, 2)
+		c.merging(f)
+		c.set(0, "a", "1")
+		c.set(1, "a", "2")
+		c.settle(10)
+		c.want(0, "a", "2")
+		if c.stores[0].Stats.BadMerges+c.stores[1].Stats.BadMerges == 0 {
+			t.Errorf("a function that %s is not counted", name)
+		}
 	}
 }
 

@@ -11,8 +11,7 @@ import (
 
 const (
 	// labelsPrefix, the name of a service, a dot and the address of an instance are the key of the
-	// tag with its labels. It sorts before the tags of instances. Release 0.5 takes it for an
-	// ordinary tag.
+	// tag with its labels. It sorts before the tags of instances.
 	labelsPrefix = "selkie.has-labels."
 	// MaxLabels is how many labels an instance may have.
 	MaxLabels = 8

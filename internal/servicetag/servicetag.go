@@ -18,13 +18,13 @@ const (
 	// Prefix and the name of a service are the key of its tag.
 	Prefix = "selkie.service."
 	// instancePrefix, the name of a service, a dot and a number are the key of each further
-	// instance. Release 0.3 takes these for ordinary tags.
+	// instance.
 	instancePrefix = "selkie.instance."
 	// plainMark precedes the number of an instance that has no token, although its service has one
 	// on the same member.
 	plainMark = ".plain"
 	// TokenPrefix and the name of a service are the key of the tag with its fencing token. It sorts
-	// before the other two prefixes. Release 0.4 takes it for an ordinary tag.
+	// before the other two prefixes.
 	TokenPrefix = "selkie.fence."
 	// Restarting is the key of a tag with which an agent leaves if it will be back soon. Its value
 	// is the time, as in RFC 3339.
@@ -102,9 +102,9 @@ type Offer struct {
 	Labels  string
 }
 
-// Tags returns the tags for some offers, whatever their order. Release 0.3 sees only one instance
-// of each service, so that is one without a failure if possible. A service has one token, so
-// instances with a lower one are left out.
+// Tags returns the tags for some offers, whatever their order. The first instance of each
+// service is one without a failure if possible. A service has one token, so instances with a lower
+// one are left out.
 func Tags(offers []Offer) map[string]string {
 	sorted := slices.SortedFunc(slices.Values(offers), func(a, b Offer) int {
 		return cmp.Or(strings.Compare(a.Failure, b.Failure), a.Addr.Compare(b.Addr))
@@ -153,8 +153,7 @@ func DrainFailure(reason string) string {
 // drain that ends with the lease, and not with a resume.
 const GivingWay = "drained: its holder is shutting down"
 
-// These markers precede the failure of an instance whose lease follows its health check. Older
-// members take them for part of an ordinary failure.
+// These markers precede the failure of an instance whose lease follows its health check.
 const (
 	OverduePrefix     = "failover waits for a fit standby: "
 	FailingOverPrefix = "failover has begun: "

@@ -226,11 +226,3 @@ func (p *Peeler) remove(c Cell, check uint64) bool {
 	}
 	return true
 }
-
-// Clone returns a copy that shares no memory.
-func (p *Peeler) Clone() Peeler {
-	c := *p
-	c.Ours, c.Theirs = slices.Clone(c.Ours), slices.Clone(c.Theirs)
-	c.cells, c.waiting, c.stages = slices.Clone(c.cells), slices.Clone(c.waiting), slices.Clone(c.stages)
-	return c
-}

@@ -79,10 +79,7 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
 		m := &host{name: hostName(i), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
 		if c.isRelayed {
-			m.lacks, m.zone = drawLacks(seed, r), zoneOf(seed, i)
-		}
-		if m.lacks != 0 {
-			older = append(older, m.name)
+			m.zone = zoneOf(seed, i)
 		}
 		if hasDisks {
 			m.dir = t.TempDir()

@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/leader"
@@ -28,7 +27,6 @@ type host struct {
 	hasStreams bool
 	// followsAddress says that its processes bind to all addresses, and advertise a subnet.
 	followsAddress bool
-	lacks          feature.Set  // the features that it does not announce, to imitate an earlier release
 	zone           string       // its tag; empty if it has none
 	skew           atomic.Int64 // of the clock, in nanoseconds
 	resources      simnet.Resources

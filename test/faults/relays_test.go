@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
-	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -22,30 +19,10 @@ func (p *process) takeParts(repairs *repairLog, parts []any) {
 		switch part := part.(type) {
 		case *loop.Loop:
 			p.loop = part
-		case *peer.Features:
-			part.SetOurs(feature.Ours &^ p.host.lacks)
 		case *replication.Maps:
 			part.ObserveRepairs(func(with swim.ID) { repairs.note(p, with) })
 		}
 	}
-}
-
-// The features that earlier releases lack.
-const (
-	since04 = feature.Zones | feature.Pipelining | feature.Fates
-	since03 = since04 | feature.Relays | feature.Acknowledgements
-)
-
-// drawLacks returns what the release of a member lacks. Two in seven seeds have members of 0.3, and
-// two those of 0.4.
-func drawLacks(seed uint64, r *rand.Rand) feature.Set {
-	switch {
-	case seed%7 < 2 && r.IntN(3) == 0:
-		return since03
-	case seed%7 >= 5 && r.IntN(2) == 0:
-		return since04
-	}
-	return 0
 }
 
 // zoneOf returns the zone of a member. Half of the seeds have none, and the others two or three,
@@ -66,9 +43,6 @@ func (c *cluster) deliveryTime() time.Duration {
 		hops = len(c.hosts) - 1 // The narrow tree may be a chain.
 	}
 	forHop := 150 * time.Millisecond // rule R2
-	if slices.ContainsFunc(c.hosts, func(h *host) bool { return h.lacks.Has(feature.Relays) }) {
-		forHop += 450 * time.Millisecond // Such a member may have to wait for the reports (rules R3 and R8).
-	}
 	return max(time.Second, time.Duration(hops)*forHop)
 }
 

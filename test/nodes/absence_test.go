@@ -17,7 +17,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -122,7 +121,7 @@ func (w *weekend) wantAgreement(within time.Duration) {
 			assert.Must(w.t, n.Ready())
 			nodetest.WantStates(w.t, n, selkie.Alive, len(all))
 			nodetest.WantStates(w.t, n, selkie.Suspect, 0)
-			assert.Equal(w.t, "endpoints", n.Endpoints(nodetest.Web.Name), nil)
+			assert.Equal(w.t, "endpoints", nodetest.Usable(n, nodetest.Web.Name), nil)
 			assert.Equal(w.t, "stale answers", describe.StaleProblems(n), nil)
 		}
 	}
@@ -142,14 +141,13 @@ func TestOldDirectoryBringsNoMemberBack(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	for name, test := range map[string]struct {
-		survivors         int
-		hasLeft, areOlder bool
-		skew              time.Duration
+		survivors int
+		hasLeft   bool
+		skew      time.Duration
 	}{
 		"after a leave, among strangers":  {hasLeft: true},
 		"after a crash, among strangers":  {},
 		"with survivors and a slow clock": {survivors: 1, skew: -365 * 24 * time.Hour},
-		"among members of 0.4":            {survivors: 1, hasLeft: true, areOlder: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -159,17 +157,12 @@ func TestOldDirectoryBringsNoMemberBack(t *testing.T) {
 				}
 				assert.Must(t, w.away.Close())
 				w.replaceGhosts()
-				for _, n := range w.present {
-					if test.areOlder {
-						nodetest.AnnounceFeatures(t, n, feature.Ours&^feature.Fates)
-					}
-				}
 				time.Sleep(time.Minute)
 				w.skew.Store(int64(test.skew))
 				w.boot()
 				own := nodetest.Record(t, w.away)
 				readyWithin(t, 3*time.Second, w.away)
-				assert.Equal(t, "endpoints once it is ready", w.away.Endpoints(nodetest.Web.Name), nil)
+				assert.Equal(t, "endpoints once it is ready", nodetest.Usable(w.away, nodetest.Web.Name), nil)
 				w.wantAgreement(2 * time.Second)
 				assert.Equal(t, "its own events about a ghost", own.Kinds(parttest.Addr(10)), "left forgotten")
 			})

@@ -195,7 +195,7 @@ func TestFrozenServerIsAvoidedBeforeItsVerdict(t *testing.T) {
 		for f.resolve().Len() == 4 {
 			time.Sleep(10 * time.Millisecond)
 		}
-		assert.Equal(f.t, "usable offers", hostsOf(f.caller.Endpoints("web")), "2 3 4 5")
+		assert.Equal(f.t, "usable offers", hostsOf(nodetest.Usable(f.caller, "web")), "2 3 4 5")
 		assert.Equal(f.t, "endpoints", []string{hostsOf(f.resolve().All()), listedBy(f.t, api)}, []string{"2 3 4", "2 3 4"})
 	})
 }

@@ -238,33 +238,6 @@ func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 	}, func(c *selkie.Config) { c.Protocol.LeaveTimeout = 2 * time.Second })
 }
 
-func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
-	t.Parallel()
-	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-		older := nodetest.Start(t, network, parttest.Addr(2))
-		nodetest.AnnounceFeatures(t, older, 0)
-		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
-		time.Sleep(10 * time.Second)
-		fill(t, nodes[0].Map("small"), 500, 100)
-		fill(t, nodes[0].Map("large"), 20, 64<<10)
-		time.Sleep(time.Second / 5)
-		assert.Must(t, errors.Join(nodes[0].Close(), nodes[1].Leave(t.Context())))
-		assert.Equal(t, "entries", older.Stats().MapEntries, 520)
-	})
-}
-
-func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
-	t.Parallel()
-	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-		older := nodetest.Start(t, network, parttest.Addr(1), withoutStreams)
-		nodetest.AnnounceFeatures(t, older, 0)
-		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
-		set(t, nodes[0].Map("m"), "k", "v")
-		assert.Must(t, nodes[0].Leave(t.Context()))
-		wantEntries(t, older, "m", "k=v")
-	}, withoutStreams)
-}
-
 func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
 	t.Parallel()
 	for _, outage := range []time.Duration{5 * time.Millisecond, 3 * time.Second} {

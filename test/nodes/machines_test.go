@@ -62,7 +62,7 @@ func TestMemberFollowsItsSubnetToANewAddress(t *testing.T) {
 				for _, n := range others {
 					m := nodetest.WantState(t, n, parttest.Addr(3), selkie.Alive)
 					assert.Equal(t, "the name", m.Name(), "mover")
-					endpoints := n.Endpoints(nodetest.Web.Name)
+					endpoints := nodetest.Usable(n, nodetest.Web.Name)
 					if len(endpoints) != 1 || endpoints[0].Addr.Addr() != hostAt(3).Addr() {
 						t.Errorf("the endpoints are %v", endpoints)
 					}

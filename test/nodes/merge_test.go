@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -152,57 +151,4 @@ func TestAgentKeepsMergedValuesOverARestart(t *testing.T) {
 		assert.AtMost(t, "until it is a problem", timeUntil([]*selkie.Node{agent}, 0, isUnmerged), 20*time.Second)
 		wantEntries(t, startReady(t, network, 2, mergingWords), "m", "k=a z")
 	}, keeping(dir))
-}
-
-func TestMemberOfRelease02CountsIfItHasKeptTheValue(t *testing.T) {
-	t.Parallel()
-	greater := func(c *selkie.Config) { // what that release does in place of a function
-		c.Merge = map[string]selkie.MergeFunc{"m": func(_ string, a, b []byte) []byte { return []byte(max(string(a), string(b))) }}
-	}
-	for _, c := range []struct {
-		theirs func(*selkie.Config)
-		want   error
-	}{{mergingWords, nil}, {greater, selkie.ErrUnconfirmed}} {
-		nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-			older := nodetest.Start(t, network, parttest.Addr(1), c.theirs)
-			nodetest.AnnounceFeatures(t, older, 0)
-			assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
-			set(t, nodes[0].Map("m"), "k", "z")
-			assert.Must(t, syncBriefly(t, nodes[0]))
-			set(t, nodes[0].Map("m"), "k", "a")
-			assert.WantError(t, "Sync", syncBriefly(t, nodes[0]), c.want)
-			assert.WantError(t, "Leave", nodes[0].Leave(t.Context()), c.want)
-		}, mergingWords)
-	}
-}
-
-func TestSlowMergeOfAnEntryInTheFormatOfRelease02DoesNotStopTheProtocol(t *testing.T) {
-	t.Parallel()
-	var isSlow atomic.Bool
-	slow := func(c *selkie.Config) {
-		mergingWords(c)
-		merge := c.Merge["m"]
-		c.Merge = map[string]selkie.MergeFunc{"m": func(key string, a, b []byte) []byte {
-			if isSlow.Swap(false) {
-				time.Sleep(20 * time.Second)
-			}
-			return merge(key, a, b)
-		}}
-	}
-	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-		receiver := nodetest.Start(t, network, parttest.Addr(1), slow)
-		nodetest.AnnounceFeatures(t, receiver, 0)
-		assert.Must(t, receiver.Join(t.Context(), parttest.Addr(0)))
-		set(t, nodes[0].Map("m"), "k", "z")
-		time.Sleep(5 * time.Second)
-		isSlow.Store(true)
-		set(t, nodes[0].Map("m"), "k", "a")
-		for range 30 {
-			time.Sleep(time.Second)
-			m, _ := nodes[0].Member(receiver.Self().ID.Addr().AddrPort())
-			assert.Equal(t, "state of the receiver", m.State, selkie.Alive)
-		}
-		assert.Equal(t, "the slow merge is still to come", isSlow.Load(), false)
-		wantEntries(t, receiver, "m", "k=a z")
-	}, mergingWords)
 }

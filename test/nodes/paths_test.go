@@ -221,20 +221,6 @@ func TestProxyThatAcceptsForNobodyIsNamedOnBothSides(t *testing.T) {
 	})
 }
 
-func TestOlderMembersShowBrokenPathsWithoutTheirDirection(t *testing.T) {
-	t.Parallel()
-	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-		nodetest.AnnounceFeatures(t, nodes[0], 0)
-		well := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)))
-		time.Sleep(time.Second)
-		stayWell(t, time.Minute, well)
-		assert.Must(t, well.Leave(t.Context()))
-		n := nodetest.Start(t, network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(0)), advertising("10.9.9.9"))
-		time.Sleep(noticeTime)
-		wantPaths(t, n, "datagrams: *both directions*10.9.9.9:7946")
-	})
-}
-
 func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

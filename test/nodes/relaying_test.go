@@ -18,7 +18,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -37,16 +36,12 @@ type countedMember struct {
 
 type countedCluster struct{ members []*countedMember }
 
-// startCounted starts an encrypted cluster with paths of a millisecond, whose first members imitate
-// release 0.3.
-func startCounted(t *testing.T, size, older int) *countedCluster {
+// startCounted starts an encrypted cluster with paths of a millisecond.
+func startCounted(t *testing.T, size int) *countedCluster {
 	c, network, key := &countedCluster{}, nodetest.NewSimulatedLAN(), selkie.NewKey()
 	for i := range size {
 		n := nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), nodetest.WithKeys(key))
 		m := &countedMember{Node: n, host: network.Host(n.Self().Addr())}
-		if i < older {
-			nodetest.AnnounceFeatures(t, m.Node, feature.Ours&^feature.Relays)
-		}
 		c.members = append(c.members, m)
 		time.Sleep(5 * time.Millisecond)
 	}
@@ -181,7 +176,7 @@ func TestFigureOfManyWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 60_000
 		before := liveHeap()
-		c := startCounted(t, *writers, 0)
+		c := startCounted(t, *writers)
 		t.Logf("heap of an idle member: %d KiB", (liveHeap()-before)/int64(*writers)>>10)
 		assert.AtMost(t, "time of a large value", c.timeToAll(t, "large", size), time.Second/2)
 		time.Sleep(3 * time.Second)
@@ -199,8 +194,8 @@ func TestLargeClusterKeepsThePromisesOfASmallOne(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
-		c := startCounted(t, 44, 4)
-		assert.AtMost(t, "first write beside older members", c.timeToAll(t, "first", 100), time.Second)
+		c := startCounted(t, 44)
+		assert.AtMost(t, "first write", c.timeToAll(t, "first", 100), time.Second)
 		time.Sleep(time.Second)
 		assert.AtMost(t, "second write", c.timeToAll(t, "second", 100), 50*time.Millisecond)
 

@@ -113,14 +113,3 @@ func TestFigureOverloadedHandler(t *testing.T) {
 		time.Sleep(time.Second)
 	})
 }
-
-func TestRequestThatExpiresBeforeTheFeaturesAreKnownIsNotSent(t *testing.T) {
-	t.Parallel()
-	nodetest.OnLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
-		got := countMessages(nodes[2])
-		nodetest.ForgetFeatures(nodes[1])
-		assert.WantError(t, "Request", nodetest.AskWithin(time.Millisecond, nodes[1], nodes[2], nil), context.DeadlineExceeded)
-		time.Sleep(time.Second)
-		assert.Equal(t, "served", got.Load(), 0)
-	})
-}

@@ -26,7 +26,7 @@ func wantEndpoints(t *testing.T, nodes []*selkie.Node, want string) {
 	t.Helper()
 	for _, n := range nodes {
 		var got []string
-		for _, e := range n.Endpoints("web") {
+		for _, e := range nodetest.Usable(n, "web") {
 			got = append(got, e.Addr.String())
 		}
 		assert.Equal(t, fmt.Sprint("endpoints at ", n.Self().Addr()), strings.Join(got, " "), want)
@@ -219,7 +219,7 @@ func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {
 		}))
 		time.Sleep(time.Minute)
 		wantEndpoints(t, r.Nodes, "10.0.0.2:8080")
-		assert.Equal(t, "endpoints of db", len(r.Nodes[0].Endpoints("db")), 0)
+		assert.Equal(t, "endpoints of db", len(nodetest.Usable(r.Nodes[0], "db")), 0)
 		assert.Equal(t, "count", r.Nodes[0].Stats().BadServices, 3)
 	})
 }
@@ -319,7 +319,7 @@ func TestASecondAccusationIsAnEventOnlyForAMemberWithServices(t *testing.T) {
 				for _, n := range r.Nodes[:4] {
 					if m, _ := n.Member(frozen); m.State == selkie.Suspect && m.Cause.Confirmed > 0 {
 						confirmed[n] = true
-						assert.Equal(t, "is an endpoint", len(n.Endpoints("web")) == 1, hasService)
+						assert.Equal(t, "is an endpoint", len(nodetest.Usable(n, "web")) == 1, hasService)
 					}
 				}
 			}

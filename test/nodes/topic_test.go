@@ -73,8 +73,6 @@ func TestTopicsKeepTheirMessagesApart(t *testing.T) {
 func TestMemberWithoutTheTopicRefusesAtOnceAndLosesNothing(t *testing.T) {
 	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
-		nodetest.AnnounceFeatures(t, nodes[2], 0)
-		nodetest.ForgetFeatures(nodes[0])
 		got, topic := countMessages(nodes...), nodes[0].Topic("cache")
 		for _, other := range nodes[1:] {
 			began := time.Now()

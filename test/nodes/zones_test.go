@@ -13,7 +13,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/internal/node/feature"
 )
 
 // A zonedCluster has its members in three zones that are 30 ms apart. Member i is in zone i % 3.
@@ -24,15 +23,12 @@ type zonedCluster struct {
 	writes  int
 }
 
-// withZones runs a test with 48 members. Those for which isOlder returns true imitate release 0.4.
-func withZones(t *testing.T, isOlder func(i int) bool, test func(*testing.T, *zonedCluster)) {
+// withZones runs a test with 48 members.
+func withZones(t *testing.T, test func(*testing.T, *zonedCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &zonedCluster{t: t, network: simnet.New(1, simnet.Conditions{Latency: time.Millisecond / 2, ZoneLatency: 15 * time.Millisecond})}
-		for i := range 48 {
-			n := c.add()
-			if isOlder(i) {
-				nodetest.AnnounceFeatures(t, n, feature.Ours&^(feature.Zones|feature.Pipelining))
-			}
+		for range 48 {
+			c.add()
 			time.Sleep(20 * time.Millisecond)
 		}
 		time.Sleep(15 * time.Second)
@@ -62,27 +58,11 @@ func (c *zonedCluster) crossings(writer *selkie.Node) int {
 	return c.network.Sent().Since(before).CrossZone / size
 }
 
-// Rule R12.
-func TestNewWritersRespectZonesDuringARollingUpgrade(t *testing.T) {
-	t.Parallel()
-	long.Only(t)
-	for _, upgraded := range []int{3, 24, 45} {
-		withZones(t, func(i int) bool { return i >= upgraded }, func(t *testing.T, c *zonedCluster) {
-			for range 3 { // The writer finds out which members are older.
-				c.crossings(c.nodes[0])
-			}
-			assert.Equal(t, fmt.Sprint("crossings with ", upgraded, " upgraded members"), c.crossings(c.nodes[0]), 2)
-			c.crossings(c.nodes[47]) // An older writer still reaches all.
-			nodetest.WantCalm(t, c.nodes)
-		})
-	}
-}
-
 // Rule R11.
 func TestNewMembersAndChangedTagsSoonRespectZones(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	withZones(t, func(int) bool { return false }, func(t *testing.T, c *zonedCluster) {
+	withZones(t, func(t *testing.T, c *zonedCluster) {
 		joiner := c.add()
 		assert.Must(t, joiner.WaitReady(t.Context()))
 		time.Sleep(time.Second)
@@ -101,7 +81,7 @@ func TestNewMembersAndChangedTagsSoonRespectZones(t *testing.T) {
 func TestWriterWithANarrowUploadFallsBackOnTheRelays(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	withZones(t, func(int) bool { return false }, func(t *testing.T, c *zonedCluster) {
+	withZones(t, func(t *testing.T, c *zonedCluster) {
 		const writes, size = 40, 1000
 		writer := c.network.Host(c.nodes[5].Self().Addr())
 		writer.Limit(kilobits(256))

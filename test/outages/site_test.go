@@ -95,7 +95,7 @@ func (s *site) start() {
 		time.Sleep(time.Duration(min(s.size, 60)) * time.Second)
 	}
 	nodetest.Settle(s.t, s.nodes, func(n *selkie.Node) bool {
-		return n.Ready() == nil && (s.hasNoServices || len(n.Endpoints("web")) == s.size-s.callers)
+		return n.Ready() == nil && (s.hasNoServices || len(nodetest.Usable(n, "web")) == s.size-s.callers)
 	})
 }
 

@@ -3,11 +3,13 @@ package nodetest
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
@@ -61,6 +63,11 @@ func OnLoop(t *testing.T, n *selkie.Node, f func()) {
 // Stall keeps the protocol of a node from running for some time, and returns afterwards.
 func Stall(n *selkie.Node, d time.Duration) {
 	Part[*loop.Loop](n).DoIfOpen(func() { time.Sleep(d) })
+}
+
+// Usable returns the offers of a service that are usable by the member list alone.
+func Usable(n *selkie.Node, service string) []selkie.Endpoint {
+	return slices.Clone(insight.Of(n).Usable(service).([]selkie.Endpoint))
 }
 
 // AnnounceFeatures makes a node imitate a release that has other features.

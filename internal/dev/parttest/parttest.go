@@ -152,7 +152,7 @@ func Answers(all ...link.Message) func(net.Conn) {
 
 func NewStreams(l *loop.Loop, transport link.Listener) *link.Streams {
 	return link.NewStreams(link.StreamsConfig{
-		Transport: transport, MaxMessage: 2 << 20, MayKeep: func(swim.ID) bool { return false },
+		Transport: transport, MaxMessage: 2 << 20,
 		Context: l.Context(), Closed: loop.ErrClosed, Go: l.Go, Log: l.Log(),
 	}, sealed.OpenStreams(""))
 }

@@ -42,9 +42,8 @@ type Checker struct {
 
 // A Config configures a checker. All its functions except Call run on the event loop.
 type Config struct {
-	Loop     *loop.Loop // The loop must already have its core.
-	Client   *peer.Client
-	Features *peer.Features
+	Loop   *loop.Loop // The loop must already have its core.
+	Client *peer.Client
 	// Now returns the wall clock.
 	Now func() time.Time
 	// Call sends a request to a member, and returns the result of that member's [Checker.Answer].

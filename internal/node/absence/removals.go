@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -77,9 +76,6 @@ func (c *Checker) Review() {
 // asks another.
 func (c *Checker) askAboutDown(witness swim.ID, down []swim.Member[swim.ID]) {
 	const most = 64 // The question then fits into a datagram.
-	if theirs, err := c.cfg.Features.Of(c.loop.Context(), witness); err != nil || !theirs.Has(feature.Fates) {
-		return
-	}
 	rand.Shuffle(len(down), func(i, j int) { down[i], down[j] = down[j], down[i] })
 	reports, _ := c.ask(c.loop.Context(), witness, down[:min(len(down), most)], time.Now())
 	c.loop.DoIfOpen(func() {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
@@ -51,7 +50,7 @@ func withRig(t *testing.T, members string, test func(*rig)) {
 		client := peer.NewClient(peer.Config{Loop: l, Datagrams: datagrams, Streams: parttest.NewStreams(l, r.tap)})
 		began := time.Now()
 		r.Checker = NewChecker(Config{
-			Loop: l, Client: client, Features: peer.NewFeatures(client), Call: r.call,
+			Loop: l, Client: client, Call: r.call,
 			Now:      func() time.Time { return time.Now().Add(r.wallAhead) },
 			HasList:  func() bool { return r.hasList },
 			Since:    func(at swim.Addr) (time.Time, bool) { return began, l.IsKnown(at) },
@@ -101,12 +100,9 @@ func (r *rig) call(_ context.Context, to swim.ID, call []byte, _ int) (answer []
 }
 
 // hear lets members send a packet, which confirms them and makes them witnesses.
-func (r *rig) hear(names string) { r.hearRelease(names, feature.Ours) }
-
-func (r *rig) hearRelease(names string, features feature.Set) {
+func (r *rig) hear(names string) {
 	for _, name := range names {
 		parttest.Learn(r.t, r.loop, parttest.Alive(r.ids[name]))
-		r.cfg.Features.AppendAnswer(nil, r.ids[name], features.Append(nil))
 		r.Heard(r.ids[name])
 	}
 	r.loop.WakeWaiters()

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -151,13 +150,6 @@ func (c *Checker) conclude(q *inquiry, r round, t testimony) (isOver bool) {
 func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Member[swim.ID], called time.Time) (all []fateReport, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patiencePeriods*c.period)
 	defer cancel()
-	theirs, err := c.cfg.Features.Of(ctx, witness)
-	if err != nil {
-		return nil, err
-	}
-	if !theirs.Has(feature.Fates) {
-		return slices.Repeat([]fateReport{{fate: c.askOlder(ctx, witness, called)}}, len(members)), nil
-	}
 	for some := range slices.Chunk(members, maxAsked) {
 		q := question{returned: time.Since(called)}
 		for _, m := range some {
@@ -174,20 +166,6 @@ func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Membe
 		all = append(all, reports...)
 	}
 	return all, nil
-}
-
-// askOlder asks a member of an older release for its list, and returns the fate of the members that
-// are still doubted afterwards. That list has all members that it knows or remembers.
-func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Time) fate {
-	if time.Since(called) >= c.forgetAfter {
-		return fateDoubted // The witness cannot say how long it has run, and our clock may be wrong.
-	}
-	if witness.Generation() > c.loop.Wire().Generation(c.cfg.Now().Add(-time.Since(called))) {
-		return fateDoubted // The witness started after our return, and may have its list from us.
-	}
-	c.loop.DoIfOpen(func() { c.loop.LogDropped(c.core.Announce(witness, c.loop.Outbox())) })
-	c.sleep(ctx, c.roundTrip)
-	return fateUnknown
 }
 
 // apply applies a witness's reports, and returns the members that the witness does not know.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -102,17 +101,6 @@ func TestNextWitnessIsAskedIfOneIsSilentOrCannotTell(t *testing.T) {
 		assert.Equal(t, "the witnesses that were asked", r.asked, "abc")
 		r.want("d:down")
 		r.wantOver(true)
-	})
-}
-
-// Rule A4.
-func TestListOfAnOlderWitnessCountsAsItsAnswer(t *testing.T) {
-	withRig(t, "ab", func(r *rig) {
-		r.Restored(afterLeaving)
-		r.hearRelease("a", feature.Ours&^feature.Fates)
-		r.run(time.Second)
-		assert.Equal(t, "the witnesses that were asked", r.asked, "")
-		r.want("b:forgotten")
 	})
 }
 

@@ -118,7 +118,7 @@ func (c *Checker) tell(to swim.ID, s *stranger) {
 		client.Send(link.KindAway, to, append(binary.BigEndian.AppendUint64(nil, number), 0))
 		return nil
 	})
-	var flags byte // Older releases do not answer.
+	var flags byte
 	if err == nil && len(reply.Body) > 0 {
 		flags = reply.Body[0]
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -18,30 +17,21 @@ type broadcasts struct {
 	add     func(topic string, item []byte) error
 	queues  *queues
 	wire    loop.Wire
-	maxItem int // An item of gossip has at most this many bytes.
-	count   atomic.Uint32
-	seen    foca.Seen // seen has the items that gossip has brought. Only the loop uses it.
+	maxItem int       // An item of gossip has at most this many bytes.
+	seen    foca.Seen // seen has the items that foca's gossip has brought. Only the loop uses it.
 }
 
 // The item of a broadcast is
 //
-//	broadcastItem | tag 8 | origin | payload
+//	broadcastHead | origin | payload
 //
-// Gossip delivers an item many times, and duplicates are recognised by content. Release 0.2 uses a
-// random tag, and this release uses confirmedTag plus a counter. Items with confirmedTag are
-// delivered by RPC, and gossiped only for older members.
-const (
-	broadcastItem = 1 // changes of maps have another first byte
-	broadcastHead = 1 + 8
-	confirmedTag  = "\xffcall"
-)
+// Release 0.11 requires the first byte of the head, and skips the others.
+const broadcastHead = "\x01\xffcall\x00\x00\x00"
 
 var errBroadcast = errors.New("selkie: not a broadcast of a node")
 
 func (b *broadcasts) send(self swim.ID, topic string, payload []byte) error {
-	count := b.count.Add(1)
-	item := append([]byte{broadcastItem}, confirmedTag...)
-	item = link.AppendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
+	item := link.AppendID([]byte(broadcastHead), self)
 	if most := b.maxItem - len(item); len(payload) > most {
 		return &link.SizeError{What: "the broadcast has", Size: len(payload), Limit: most}
 	}
@@ -54,10 +44,10 @@ func (b *broadcasts) send(self swim.ID, topic string, payload []byte) error {
 
 // readBroadcast reads an item. The payload points into it.
 func readBroadcast(item []byte) (origin swim.ID, payload []byte, ok bool) {
-	if len(item) < broadcastHead || item[0] != broadcastItem {
+	if len(item) < len(broadcastHead) || item[0] != broadcastHead[0] {
 		return origin, nil, false
 	}
-	return link.ReadID(item[broadcastHead:])
+	return link.ReadID(item[len(broadcastHead):])
 }
 
 // BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports
@@ -76,25 +66,16 @@ func (d *Service) BroadcastReceiver(topic string) func(item []byte) bool {
 	}
 }
 
-// HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does. On foca's
-// wire the item has no origin, so its sender counts as the origin. The loop calls HandleGossip.
+// HandleGossip handles a broadcast on foca's wire, as [swim.BroadcastHandler] does. The item has no
+// origin, so its sender counts as the origin. The loop calls HandleGossip.
 func (d *Service) HandleGossip(item []byte, sender swim.ID) (swim.Key, bool, error) {
 	b := &d.broadcasts
-	self := d.core.Self().ID
-	origin, payload, ok := sender, item, true
 	if !b.wire.Foreign() {
-		origin, payload, ok = readBroadcast(item)
-	}
-	if !ok {
 		return swim.Key{}, false, errBroadcast
 	}
-	isConfirmed := !b.wire.Foreign() && bytes.HasPrefix(item[1:], []byte(confirmedTag))
-	if isConfirmed && sender == self {
-		b.seen.Forget(item) // An earlier copy may have found no room.
-	}
 	key, isNew := b.seen.Add(item, d.env.Clock())
-	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
-		b.queues.plain.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+	if isNew && sender.Addr() != d.core.Self().ID.Addr() {
+		b.queues.plain.add(Message{Kind: KindBroadcast, From: sender, Payload: bytes.Clone(item)})
 	}
 	return key, isNew, nil
 }

@@ -122,10 +122,9 @@ func (x *exchange) mayBeBlocked() bool {
 	return x.client.HasSecondWay() && x.silentPauses >= 2 && (x.unanswered >= 4 || !x.client.Repeats().AnswersDatagrams(x.to))
 }
 
-// countCopy counts a transmission. The first one expects no reply unless the member acknowledges
-// requests.
+// countCopy counts a transmission.
 func (x *exchange) countCopy() {
-	x.expectsReply = x.isAcknowledged || x.copies > 0
+	x.expectsReply = true
 	x.copies++
 	x.unanswered++
 }
@@ -189,8 +188,8 @@ func (x *exchange) checkMember() error {
 func (x *exchange) open() (request []byte, err error) {
 	r := x.client
 	self := x.core.Self().ID
-	isOurs := x.to == self && !x.cfg.Loop.Wire().Foreign()
-	if err := x.checkMember(); err != nil && !isOurs {
+	x.isOurs = x.to == self && !x.cfg.Loop.Wire().Foreign()
+	if err := x.checkMember(); err != nil && !x.isOurs {
 		return nil, err
 	}
 	x.roundTrip = x.core.Config().RoundTrip
@@ -203,7 +202,7 @@ func (x *exchange) open() (request []byte, err error) {
 	if x.stage == delivering {
 		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
 	}
-	if isOurs {
+	if x.isOurs {
 		x.countCopy()
 		answer, err := x.accept(kind, self, x.number, append(rest, x.unsent()...), arrival{room: anyRoom})
 		x.reply(self, answer)

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
@@ -24,9 +23,6 @@ type exchange struct {
 	topic   string
 	to      swim.ID
 	payload []byte
-	// isAcknowledged says that the member replies to the first copy without waiting for its
-	// handler.
-	isAcknowledged bool
 	// isOurs says that the member is this node.
 	isOurs   bool
 	deadline time.Time // The deadline is zero if the caller has none.
@@ -95,14 +91,9 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 		streamTime: firstStreamTime, answers: make(chan peer.Reply, 3),
 	}
 	x.deadline, _ = ctx.Deadline()
-	err = x.chooseKind(ctx)
-	if err != nil {
-		return nil, err
-	}
 	if x.kind == link.KindTimed {
 		defer x.end()
 	}
-	x.isAcknowledged = kind == link.KindPayload || d.cfg.Features.Has(to, feature.Acknowledgements)
 	x.number = d.client.Expect(to, x.answers)
 	defer d.client.Forget(x.number)
 	for err = errAgain; errors.Is(err, errAgain); {
@@ -114,51 +105,15 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 	return answer, err
 }
 
-// chooseKind adds the deadline to a request, unless the member is too old for that. It returns an
-// error if the member cannot have the topic, or does not announce its features in time: without the
-// deadline, it could serve the request late.
-func (x *exchange) chooseKind(ctx context.Context) error {
-	if x.kind == link.KindPayload && x.topic == "" {
-		return nil // Every release accepts a message without a topic.
-	}
-	theirs, err := x.awaitFeatures(ctx)
-	switch {
-	case ctx.Err() != nil:
-		return x.noAnswer(ctx)
-	case err != nil:
-		return err
-	case x.topic != "" && !theirs.Has(feature.Topics):
-		return fmt.Errorf("%w: %v is of an older version", ErrNoTopic, x.to.Addr())
-	case x.kind == link.KindQuestion && theirs.Has(feature.Deadlines):
-		x.kind = link.KindTimed
-	}
-	return nil
-}
-
-// awaitFeatures returns the features of the member. If they are unknown, it asks for them until the
-// context ends.
-func (x *exchange) awaitFeatures(ctx context.Context) (feature.Set, error) {
-	for {
-		theirs, err := x.cfg.Features.Of(ctx, x.to)
-		if err != nil {
-			_ = x.env.Do(func() { x.isOurs = x.to == x.core.Self().ID }) // If the node is closed, err says so already.
-		}
-		if x.isOurs {
-			return feature.Ours, nil
-		}
-		if !errors.Is(err, errAgain) {
-			return theirs, err
-		}
-	}
-}
-
 // end tells the member that we no longer wait.
 func (x *exchange) end() {
 	if x.isOurs {
 		_ = x.env.Do(func() { x.history.end(messageNumber{x.to.Addr(), x.number}) })
 		return
 	}
-	x.receipts.add(x.to, x.number)
+	if x.copies > 0 {
+		x.receipts.add(x.to, x.number)
+	}
 }
 
 // timeLeft returns the time until the deadline, rounded up, or 0 if there is none.
@@ -197,7 +152,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 // take handles a reply, and reports whether it ends the wait.
 func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver bool, err error) {
 	result, answer := readOutcome(r.Body)
-	x.noteReply(r, result)
+	x.noteReply(r)
 	switch {
 	case result == outcomeWaits:
 		x.advance(polling)
@@ -226,14 +181,10 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 }
 
 // noteReply feeds a reply's latency into the round-trip estimate and the retry budget.
-func (x *exchange) noteReply(r peer.Reply, result outcome) {
+func (x *exchange) noteReply(r peer.Reply) {
 	if !r.ByStream {
-		took := r.At.Sub(x.began)
-		switch isFirst := !x.hasReply && !x.sent.IsZero(); {
-		case isFirst && x.isAcknowledged:
-			x.client.RoundTrips().Note(x.to, took, x.copies)
-		case isFirst && result != outcomeWaits:
-			x.client.RoundTrips().NoteBound(x.to, took, x.copies)
+		if !x.hasReply && !x.sent.IsZero() {
+			x.client.RoundTrips().Note(x.to, r.At.Sub(x.began), x.copies)
 		}
 		x.silentPauses = 0
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,12 +36,14 @@ func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
 
 func TestOnlyAnOutcomeAnswersAMessageOnAStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Hour) // Kept streams end meanwhile.
 		x, p := idleExchange(t)
 		x.stage = fetching
 		taken := outcomeOf(0, outcomeTaken)
+		var asked atomic.Int32
 		p.Serve = parttest.Answering(func(link.Message) []link.Message {
 			all := []link.Message{{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: taken}, {Kind: link.KindDone, From: parttest.Ann, To: parttest.Me, Body: taken[1:]}, {Kind: link.KindDone, From: parttest.Ann, To: parttest.Me, Body: taken}}
-			return all[p.Dials.Load()-1:][:1]
+			return all[asked.Add(1)-1:][:1]
 		})
 		for _, want := range []int{0, 0, 1} {
 			go x.send(t.Context())

@@ -14,7 +14,7 @@ import (
 
 // A userMessage is a message or request of the application. It follows the header of [peer.Client]:
 //
-//	payload, question  age | payload
+//	payload            age | payload
 //	timed              age | time left | payload
 //	topic              length u8, name | kind u8 | as a payload, or as timed
 type userMessage struct {

@@ -43,7 +43,6 @@ type pastMessage struct {
 	heard   swim.Instant
 	place   *list.Element
 	request *Request // The request is nil once it no longer waits for its answer.
-	isTimed bool     // The caller sends a receipt when it has the answer.
 
 	downloads atomic.Int32 // This many streams are carrying the answer.
 }

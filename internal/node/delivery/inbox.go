@@ -17,8 +17,6 @@ type Inbox struct {
 	more   chan struct{} // wakes one receiver
 	wanted atomic.Bool   // The application is calling Receive.
 
-	callbacks *callbacks // The callbacks, if any, take their kinds of messages in place of Receive.
-
 	mu                  sync.Mutex
 	arrived             uint64 // number of the latest message
 	direct              []waitingMessage
@@ -50,9 +48,6 @@ func newWaitingMessages(most int) *Inbox {
 
 // add queues a message, and returns the outcome.
 func (w *Inbox) add(m Message) outcome {
-	if w.callbacks.takes(m.Kind) {
-		return w.callbacks.waiting.add(m)
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if m.Kind == KindBroadcast {
@@ -79,9 +74,6 @@ const longestLag = time.Second
 
 // offer queues a broadcast whose sender can wait. It returns false if the queue is briefly full and the sender is to retry.
 func (w *Inbox) offer(m Message) bool {
-	if w.callbacks.takes(m.Kind) {
-		return w.callbacks.waiting.offer(m)
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.broadcasts) == w.most && w.wanted.Load() && time.Since(w.broadcasts[0].since) < longestLag {
@@ -169,9 +161,6 @@ func (w *Inbox) first() (m Message, ok bool) {
 
 // lost returns how many messages found no place.
 func (w *Inbox) lost() (direct, broadcasts uint64) {
-	if w.callbacks != nil {
-		direct, broadcasts = w.callbacks.waiting.lost()
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return direct + w.lostDirect, broadcasts + w.lostBroadcasts

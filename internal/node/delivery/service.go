@@ -38,7 +38,6 @@ type Service struct {
 type Config struct {
 	Loop       *loop.Loop // The loop must already have its core.
 	Client     *peer.Client
-	Features   *peer.Features
 	Self       *identity.Self
 	MaxMessage int // A payload has at most this many bytes.
 	InboxSize  int // An inbox holds this many broadcasts, and as many other messages.
@@ -55,10 +54,6 @@ type Config struct {
 	// Inspect takes a request that the node answers itself, and returns false if it is busy. It is
 	// called on the loop.
 	Inspect func(Message) bool
-
-	// OnMessage and OnBroadcast take payloads in place of the default inbox, unless they are nil.
-	OnMessage   func(from swim.ID, payload []byte)
-	OnBroadcast func(from swim.ID, key string, payload []byte)
 }
 
 // NewService returns a service that has only the default inbox.
@@ -75,15 +70,7 @@ func NewService(cfg Config) *Service {
 		receipts:   receipts{env: l.Env, client: cfg.Client},
 	}
 	d.broadcasts = broadcasts{queues: d.queues, wire: l.Wire(), add: cfg.AddBroadcast, maxItem: l.Core().MaxPayload()}
-	d.queues.plain.callbacks = newCallbacks(cfg)
 	return d
-}
-
-// Start begins to call the callbacks, if there are any.
-func (d *Service) Start() {
-	if c := d.queues.plain.callbacks; c != nil {
-		d.env.Go(func() { c.run(d.env.Context().Done()) })
-	}
 }
 
 // Inbox returns the inbox of a topic, and creates it if necessary. The empty name stands for the
@@ -106,7 +93,7 @@ func (d *Service) Send(ctx context.Context, topic string, to swim.ID, payload []
 
 // Request sends a question to a member, and returns its answer.
 func (d *Service) Request(ctx context.Context, topic string, to swim.ID, question []byte) ([]byte, error) {
-	return d.exchange(ctx, link.KindQuestion, topic, to, question)
+	return d.exchange(ctx, link.KindTimed, topic, to, question)
 }
 
 // HandleDatagram handles a message or request that came in a datagram, and sends its outcome if
@@ -182,9 +169,6 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 			return nil, nil
 		}
 	}
-	if result == outcomeAnswered && by.room == anyRoom && !d.history.past[id].isTimed {
-		d.history.release(id)
-	}
 	return appendOutcome(number, result, answer, by.room), nil
 }
 
@@ -195,7 +179,7 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) o
 	if l.kind != link.KindPayload {
 		m.Kind = KindRequest
 		result = outcomeWaits
-		m.Request = &Request{Service: d, waiting: waiting, from: from, number: number, arrived: time.Now(), isTimed: l.kind == link.KindTimed}
+		m.Request = &Request{Service: d, waiting: waiting, from: from, number: number, arrived: time.Now()}
 		if l.left > 0 {
 			m.Request.deadline = m.Request.arrived.Add(l.left - by.transit)
 		}
@@ -221,9 +205,7 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) o
 	}
 	id := messageNumber{from.Addr(), number}
 	d.history.add(id, result, nil)
-	past := d.history.past[id]
-	past.request = m.Request
-	past.isTimed = l.kind == link.KindTimed
+	d.history.past[id].request = m.Request
 	return result
 }
 
@@ -255,7 +237,6 @@ type Request struct {
 	toStream   chan []byte // The channel passes the outcome to the waiting stream.
 
 	arrived, deadline time.Time
-	isTimed           bool // The caller will send a receipt.
 	isAbandoned       atomic.Bool
 }
 
@@ -332,9 +313,6 @@ func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 			return r.checkPresence()
 		}
 		r.answer(r.from, r.number, body)
-		if !r.isTimed && outcomeSize+len(body) <= r.client.MaxBody() {
-			r.history.release(messageNumber{r.from.Addr(), r.number})
-		}
 		return r.checkPresence()
 	})
 	return retry, err
@@ -366,7 +344,7 @@ func readAnswer(from swim.ID, b []byte) ([]byte, error) {
 var (
 	// ErrUnconfirmed means that other members have not confirmed some data, which may still arrive.
 	ErrUnconfirmed = errors.New("selkie: not confirmed by other members")
-	// ErrNoTopic means that a member has not opened a topic, or cannot have any.
+	// ErrNoTopic means that a member has not opened a topic.
 	ErrNoTopic = errors.New("selkie: the member does not have the topic")
 
 	errNoRequest = errors.New("selkie: only a request has an answer")

@@ -11,7 +11,6 @@ import (
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
-	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 func idleDeliveries(t *testing.T) (*Service, *parttest.Tap) {
@@ -21,7 +20,7 @@ func idleDeliveries(t *testing.T) (*Service, *parttest.Tap) {
 func idleDeliveriesOn(t *testing.T, wire loop.Wire) (*Service, *parttest.Tap) {
 	r, p := parttest.IdleClientOn(t, wire)
 	d := NewService(Config{
-		Loop: p.Loop, Client: r, Features: peer.NewFeatures(r), Self: identity.NewSelf(p.Loop), MaxMessage: 1 << 20, InboxSize: 1024,
+		Loop: p.Loop, Client: r, Self: identity.NewSelf(p.Loop), MaxMessage: 1 << 20, InboxSize: 1024,
 	})
 	d.queues.plain.wanted.Store(true)
 	t.Cleanup(func() { assert.Must(t, errors.Join(d.history.check(), d.queues.plain.check())) })
@@ -40,12 +39,12 @@ func TestEachCopyOfAMessageGetsItsOutcome(t *testing.T) {
 		want   []byte
 	}{
 		{"message", link.KindPayload, 1, 100, outcomeOf(1, outcomeTaken)},
-		{"question in a datagram", link.KindQuestion, 2, 100, nil},
-		{"its second copy", link.KindQuestion, 2, 100, outcomeOf(2, outcomeWaits)},
-		{"question on a stream", link.KindQuestion, 3, anyRoom, outcomeOf(3, outcomeWaits)},
+		{"question in a datagram", link.KindTimed, 2, 100, nil},
+		{"its second copy", link.KindTimed, 2, 100, outcomeOf(2, outcomeWaits)},
+		{"question on a stream", link.KindTimed, 3, anyRoom, outcomeOf(3, outcomeWaits)},
 		{"query for an unknown question", link.KindAgain, 4, 100, outcomeOf(4, outcomeForgotten)},
 	} {
-		got, err := d.accept(step.kind, parttest.Ann, step.number, appendAge(nil, 0), arrival{room: step.room})
+		got, err := d.accept(step.kind, parttest.Ann, step.number, appendAge(appendAge(nil, 0), 0), arrival{room: step.room})
 		assert.Must(t, errors.Join(err, d.history.check(), d.queues.plain.check()))
 		assert.Equal(t, step.name, got, step.want)
 	}
@@ -59,7 +58,7 @@ func TestOpenQuestionsDoNotBlockMessages(t *testing.T) {
 		for i := range uint64(maxPast) {
 			d.history.add(messageNumber{number: i}, outcomeWaits, nil)
 		}
-		assert.Equal(t, "question", d.take(userMessage{kind: link.KindQuestion}, parttest.Ann, 1, arrival{}), outcomeFull)
+		assert.Equal(t, "question", d.take(userMessage{kind: link.KindTimed}, parttest.Ann, 1, arrival{}), outcomeFull)
 		assert.Equal(t, "message", d.take(userMessage{kind: link.KindPayload}, parttest.Ann, 2, arrival{}), outcomeTaken)
 	})
 }

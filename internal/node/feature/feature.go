@@ -16,55 +16,15 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Set has one bit for each feature. A bit never changes its meaning. Members of release 0.2 have
-// none.
+// A Set has one bit for each feature. A bit never changes its meaning.
 type Set uint64
 
-// The features. docs/internals/wire.md lists them.
-const (
-	// Announces says that the member announces its features.
-	Announces Set = 1 << 0
-	// Calls says that the member accepts entries and broadcasts in calls, see packages rpc and
-	// replication.
-	Calls Set = 1 << 1
-	// KeptStreams says that the member reads further messages from a stream that the dialler has
-	// not ended.
-	KeptStreams Set = 1 << 2
-	// Deadlines says that the member accepts questions with a deadline, and receipts.
-	Deadlines Set = 1 << 3
-	// Topics says that the member accepts messages and questions for topics.
-	Topics Set = 1 << 4
-	// Trials says that the member tests the paths to another member on request, see package reach.
-	Trials Set = 1 << 5
-	// HeldStreams says that the member accepts held streams, and knows of the grace period for a
-	// restart.
-	HeldStreams Set = 1 << 6
-	// KeyAdoption says that the member can accept traffic with and without encryption at the same
-	// time.
-	KeyAdoption Set = 1 << 7
-	// Acknowledgements says that the member acknowledges a request whose handler does not answer at
-	// once.
-	Acknowledgements Set = 1 << 8
-	// Relays says that the member passes on the writes and broadcasts of others, see package tree.
-	Relays Set = 1 << 9
-	// Zones says that the member accepts batches that are to be relayed only within its zone.
-	Zones Set = 1 << 10
-	// Pipelining says that the member accepts broadcasts that were sent before earlier ones were
-	// confirmed.
-	Pipelining Set = 1 << 11
-	// Access says that the member answers inspect.AccessQuestion itself.
-	Access Set = 1 << 12
-	// Fates says that the member tells a returning node what has become of other members, see
-	// package absence.
-	Fates Set = 1 << 13
-)
+// Ours are the features of this version. Release 0.11 still tests each of the first 14 bits, so they
+// are announced. The next feature gets bit 14.
+const Ours Set = 1<<14 - 1
 
-// Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements | Relays |
-	Zones | Pipelining | Access | Fates
-
-// Has reports whether s has all features of another set.
-func (s Set) Has(all Set) bool { return s&all == all }
+// IsTooOld reports whether s is that of release 0.2, which announces nothing and answers no calls.
+func (s Set) IsTooOld() bool { return s == 0 }
 
 // Append appends the announcement of a set. The empty set takes no bytes.
 func (s Set) Append(b []byte) []byte {
@@ -103,12 +63,16 @@ func NewTable(ask func(context.Context, swim.ID) (Set, error)) *Table {
 	return &Table{ask: ask, known: make(map[swim.ID]Set), asking: make(map[swim.ID]question)}
 }
 
-// Known returns the features of a member, if it has announced them. It does not wait.
-func (t *Table) Known(id swim.ID) (s Set, ok bool) {
+// Lacking returns the members that are too old.
+func (t *Table) Lacking() (ids []swim.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s, ok = t.known[id]
-	return s, ok
+	for id, s := range t.known {
+		if s.IsTooOld() {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // Note records an announcement. Callers that wait for an earlier question to the member go on at

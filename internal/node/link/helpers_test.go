@@ -68,7 +68,7 @@ func (p *tap) Dial(context.Context, netip.AddrPort) (net.Conn, error) {
 // streamsOf returns streams that keep none.
 func streamsOf(ctx context.Context, transport Listener) *Streams {
 	return NewStreams(StreamsConfig{
-		Transport: transport, MaxMessage: 1 << 20, MayKeep: func(swim.ID) bool { return false },
+		Transport: transport, MaxMessage: 1 << 20,
 		Context: ctx, Closed: net.ErrClosed, Go: func(f func()) { go f() }, Log: slog.New(slog.DiscardHandler),
 	}, sealed.OpenStreams(""))
 }

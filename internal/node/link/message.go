@@ -25,22 +25,22 @@ type Kind uint8
 
 // The message kinds. docs/internals/wire.md specifies the body of each.
 const (
-	KindPing     Kind = iota + 1 // A ping is answered with a pong.
-	KindPong                     // A pong answers KindPing or KindWho, and repeats its number.
-	KindPayload                  // The message has a payload for the application.
-	KindPacket                   // The message carries a packet of the protocol over a stream.
-	KindDone                     // The message ends a stream, or reports the outcome of a payload or question.
-	KindWho                      // The message asks which member is at an address. Its body is a number.
-	KindQuestion                 // The message is a request that the application answers.
-	KindAgain                    // The message asks for the outcome of the earlier question with its number.
-	KindEntries                  // The message carries items of the store over a stream.
-	KindCall                     // The message is all or part of a call of package rpc.
-	KindTimed                    // The message is a question with the time that its caller has left.
-	KindReceipt                  // The message lists the numbers of timed questions that have ended.
-	KindTopic                    // The message is a payload or a timed question for a topic.
-	KindTrial                    // The message asks a member to test the paths to the sender.
-	KindHold                     // The message keeps a stream open, and may name a member of release 0.2.
-	KindAway                     // The message says that the sender has not had the receiver as a member for a long time.
+	KindPing    Kind = iota + 1 // A ping is answered with a pong.
+	KindPong                    // A pong answers KindPing or KindWho, and repeats its number.
+	KindPayload                 // The message has a payload for the application.
+	KindPacket                  // The message carries a packet of the protocol over a stream.
+	KindDone                    // The message ends a stream, or reports the outcome of a payload or question.
+	KindWho                     // The message asks which member is at an address. Its body is a number.
+	_                           // Release 0.2 sent requests without a deadline.
+	KindAgain                   // The message asks for the outcome of the earlier question with its number.
+	KindEntries                 // The message carries items of the store over a stream.
+	KindCall                    // The message is all or part of a call of package rpc.
+	KindTimed                   // The message is a question with the time that its caller has left.
+	KindReceipt                 // The message lists the numbers of timed questions that have ended.
+	KindTopic                   // The message is a payload or a timed question for a topic.
+	KindTrial                   // The message asks a member to test the paths to the sender.
+	KindHold                    // The message keeps a stream open.
+	KindAway                    // The message says that the sender has not had the receiver as a member for a long time.
 	numKinds
 )
 

@@ -38,9 +38,6 @@ type StreamsConfig struct {
 	Cluster    string
 	MaxMessage int  // MaxMessage is the size limit of a message in bytes.
 	OnlyTCP    bool // The transport has only TCP, and opens connections with a handshake of its own.
-	// MayKeep reports whether a member is known to read further messages from a stream. It does not
-	// wait.
-	MayKeep func(swim.ID) bool
 	// Failed, if set, is called when a stream to a member fails to open, opens slowly or stalls.
 	// isBlocked says that application data is stuck as it would be behind a firewall. Failed may
 	// block.
@@ -209,7 +206,7 @@ func isPacket(message []byte) bool { return len(message) > 0 && Kind(message[0])
 // once over a new stream.
 func (s *Streams) askKept(ctx context.Context, to swim.ID, question Question, handle func(Message) error) error {
 	handle = answersOf(to, handle)
-	if len(question.Head) == 0 || isPacket(question.Head) || !s.cfg.MayKeep(to) { // A probe has to test the port itself.
+	if len(question.Head) == 0 || isPacket(question.Head) || Kind(question.Head[0]) == KindEntries { // A probe has to test the port itself, and tags are fetched once.
 		return s.askAnew(ctx, to, swim.ID{}, question, handle)
 	}
 	if kept := s.kept.take(func(k keptStream) bool { return k.to == to && k.secrets == s.secrets.Load() }); kept != nil {

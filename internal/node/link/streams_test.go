@@ -20,6 +20,9 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
+// unkept is a message whose stream ends with its answer.
+var unkept = Message{Kind: KindEntries, From: me, To: ann}
+
 func TestAskRepeatsOnlyMessagesThatWereNotRead(t *testing.T) {
 	done, pong := Message{Kind: KindDone, From: ann, To: me}, Message{Kind: KindPong, From: ann, To: me}
 	for name, c := range map[string]struct {
@@ -50,7 +53,7 @@ func TestAskRepeatsOnlyMessagesThatWereNotRead(t *testing.T) {
 			p := &tap{serve: c.serve}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
-			assert.WantError(t, name, streamsOf(t.Context(), p).Ask(ctx, ann, Question{Head: pong.bytes()}, func(Message) error { return errTest }), c.want)
+			assert.WantError(t, name, streamsOf(t.Context(), p).Ask(ctx, ann, Question{Head: unkept.bytes()}, func(Message) error { return errTest }), c.want)
 			assert.Equal(t, name+": dials", p.dials.Load(), c.dials)
 		})
 	}
@@ -73,7 +76,7 @@ func TestAskDialsAgainAfterAReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		done := Message{Kind: KindDone, From: ann, To: me}
 		for _, reset := range []error{syscall.ECONNRESET, windowsReset} {
-			assert.Must(t, streamsOf(t.Context(), resetting{&tap{serve: answers(done)}, reset}).Ask(t.Context(), ann, Question{Head: done.bytes()}, nil))
+			assert.Must(t, streamsOf(t.Context(), resetting{&tap{serve: answers(done)}, reset}).Ask(t.Context(), ann, Question{Head: unkept.bytes()}, nil))
 		}
 	})
 }
@@ -99,7 +102,7 @@ func TestConfirmedStreamSucceedsEvenIfItsContextEnds(t *testing.T) {
 		defer cancel()
 		var conn trusted
 		conn.Conn, _ = p.Dial(ctx, addrOf(ann))
-		assert.Must(t, s.talk(ctx, &Stream{conn: &conn}, swim.ID{}, Question{Head: done.bytes()}, func(Message) error { cancel(); return nil }))
+		assert.Must(t, s.talk(ctx, &Stream{conn: &conn}, swim.ID{}, Question{Head: unkept.bytes()}, func(Message) error { cancel(); return nil }))
 		assert.Equal(t, "streams", s.count.Load(), 1)
 		assert.Equal(t, "bytes of the deadline", int(conn.size), len(done.bytes())+s.cfg.MaxMessage)
 	})
@@ -161,7 +164,6 @@ func TestStreamsAreKeptReplacedAndClosed(t *testing.T) {
 			other.Serve(conn, func(s *Stream, _ Message) error { return s.WriteAll([]Message{done}) })
 		}}
 		s := streamsOf(t.Context(), p)
-		s.cfg.MayKeep = func(swim.ID) bool { return true }
 		for i := range 10 {
 			assert.Must(t, s.Ask(t.Context(), ann, Question{Head: done.bytes(), Payload: make([]byte, 50_000)}, nil))
 			if i == 5 {

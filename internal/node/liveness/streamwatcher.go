@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/chans"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pace"
@@ -31,7 +30,6 @@ type streamWatcher struct {
 	opening int           // opening counts our streams that are being dialled, even if no longer wanted.
 	turn    pace.Deferral // turn puts off our next stream while the node is busy.
 	due     swim.Instant  // due is when to try the deferred stream again.
-	older   swim.ID       // older is the latest chosen member whose release cannot hold a stream.
 
 	goodbyes []<-chan struct{} // Each channel is closed when the last message of a stream is written.
 }
@@ -40,8 +38,6 @@ type holdRecords interface {
 	loop.Records
 	Held() (swim.ID, bool)
 	Reading() bool
-	NoteOlder(swim.ID)
-	Older() (swim.ID, bool)
 }
 
 type heldStream struct {
@@ -49,7 +45,6 @@ type heldStream struct {
 	self, peer swim.ID
 	isOurs     bool
 	isAnswered bool            // We have sent our first message.
-	told, said swim.ID         // We have told the peer, and the peer has said to us, that this member runs an older release.
 	written    <-chan struct{} // written is closed when all messages so far are written. It is nil before the first.
 }
 
@@ -63,13 +58,9 @@ const (
 	minOpenTimeout = 2 * time.Second
 )
 
-var (
-	errOlder    = errors.New("selkie: the member holds no streams")
-	errDeclined = errors.New("selkie: the member does not want the stream")
-)
+var errDeclined = errors.New("selkie: the member does not want the stream")
 
-// follow ends unneeded streams, opens the stream that the core wants, and spreads which members run
-// older releases (rule 11.6).
+// follow ends unneeded streams, opens the stream that the core wants, and answers new ones.
 func (h *streamWatcher) follow() {
 	self := h.core.Self()
 	to, isWanted := h.core.Held()
@@ -82,17 +73,8 @@ func (h *streamWatcher) follow() {
 		}
 	}
 	h.openIfDue()
-	h.core.NoteOlder(h.older)
 	for _, s := range h.open {
-		h.core.NoteOlder(s.said)
-	}
-	older, isKnown := h.core.Older()
-	for _, s := range h.open {
-		switch {
-		case isKnown && s.told != older:
-			s.told = older
-			h.write(s, link.KindHold, link.AppendID(nil, older))
-		case !s.isAnswered:
+		if !s.isAnswered {
 			h.write(s, link.KindHold, nil)
 		}
 	}
@@ -146,15 +128,10 @@ func (h *streamWatcher) begin(s *heldStream) {
 	})
 }
 
-// dial asks for a stream. Members of release 0.2 would count that as an error, so they are not
-// asked.
+// dial asks for a stream. The greeting shows first that the address is real.
 func (h *streamWatcher) dial(ctx context.Context, s *heldStream) (*link.Held, link.Message, error) {
-	theirs, err := h.features.Of(ctx, s.peer)
-	if err != nil {
+	if err := h.features.Greet(ctx, s.peer); err != nil {
 		return nil, link.Message{}, err
-	}
-	if !theirs.Has(feature.HeldStreams) {
-		return nil, link.Message{}, errOlder
 	}
 	held, answer, err := h.requests.Streams().Hold(ctx, s.peer, link.AppendMessage(nil, link.KindHold, s.self, s.peer))
 	if err == nil && (answer.Kind != link.KindHold || answer.From != s.peer) {
@@ -173,10 +150,8 @@ func (h *streamWatcher) opened(s *heldStream, held *link.Held, answer link.Messa
 		return
 	}
 	h.env.Log().Debug("no stream is held", "member", s.peer.Addr(), "error", err)
-	switch m, _ := h.core.Member(s.peer.Addr()); {
-	case errors.Is(err, errOlder):
-		h.older = s.peer
-	case !errors.Is(err, errDeclined) && m.ID == s.peer && m.State == swim.Alive:
+	isRefused := errors.Is(err, errDeclined) || errors.Is(err, peer.ErrTooOld)
+	if m, _ := h.core.Member(s.peer.Addr()); !isRefused && m.ID == s.peer && m.State == swim.Alive {
 		h.failed(s.peer)
 	}
 	h.remove(s)
@@ -219,12 +194,7 @@ func (h *streamWatcher) read(s *heldStream, held *link.Held) {
 // take handles a message from the peer. The final message of a leaving member contains a packet
 // that announces the leave.
 func (h *streamWatcher) take(s *heldStream, m link.Message) {
-	switch {
-	case m.From != s.peer:
-		return
-	case m.Kind == link.KindHold:
-		s.said, _, _ = link.ReadID(m.Body)
-	case m.Kind == link.KindDone && len(m.Body) > 0:
+	if m.From == s.peer && m.Kind == link.KindDone && len(m.Body) > 0 {
 		if packet := link.ReadPacket(m.Body); packet.From == s.peer {
 			h.receive(packet)
 		}

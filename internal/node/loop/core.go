@@ -38,9 +38,7 @@ type Core interface {
 	Held() (to swim.ID, ok bool)
 	Leave(rt swim.Runtime[swim.ID]) error
 	MaxPayload() int
-	NoteOlder(id swim.ID)
 	NumActive() int
-	Older() (id swim.ID, ok bool)
 	PreferredRelay() (relay swim.ID, ok bool)
 	Probing() (target swim.ID, isUnanswered bool)
 	Reading() bool

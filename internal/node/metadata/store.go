@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -19,8 +18,7 @@ import (
 )
 
 // A Store has the names and tags of all members, and fetches missing ones. Small items travel in
-// packets of the core, and many or large ones over a stream. The maps of release 0.2 share these
-// streams, and their items are passed on.
+// packets of the core, and many or large ones over a stream.
 type Store struct {
 	loop  *loop.Loop
 	core  loop.Core
@@ -45,13 +43,10 @@ type Store struct {
 	hasCopied  bool // A copy of the metadata has begun.
 }
 
-// A Config configures a store. Its functions are called on the loop, except for ExchangeMapItem.
+// A Config configures a store. Its functions are called on the loop.
 type Config struct {
 	Loop    *loop.Loop    // The loop must already have its core.
 	Streams *link.Streams // Streams is nil if the transport has no streams.
-	// ExchangeMapItem handles an item of the maps of release 0.2, and returns answers of at most
-	// maxBytes.
-	ExchangeMapItem func(item []byte, maxBytes int) ([][]byte, error)
 	// CopyMaps is called with the member that has let us in, as soon as we have its member list.
 	CopyMaps func(seed swim.ID)
 	// OnlyStreamsArrive reports whether an answer in a datagram would get lost.
@@ -108,49 +103,30 @@ func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte,
 	return s.names.Exchange(time.Now(), item, room)
 }
 
-// handleItems returns the answers to the items of a stream. It applies all metadata in one loop
-// iteration, and map items off the loop, because those may run a merge function. expected is the
-// number of updates to preallocate for.
+// handleItems returns the answers to the items of a stream. It applies them in one loop iteration.
+// expected is the number of updates to preallocate for.
 func (s *Store) handleItems(items []byte, expected, room int) (answers [][]byte, err error) {
-	collect := func(more [][]byte, err error) {
-		s.loop.LogDropped(err)
-		answers = append(answers, more...)
-	}
 	err = s.loop.Do(func() {
 		s.updated = slices.Grow(s.updated, min(expected, s.names.NumMissing()))
 		now := time.Now()
 		for item := range replica.Items(items) {
-			if replica.IsMetadata(item) {
-				collect(s.names.Exchange(now, item, room))
-			}
+			more, err := s.names.Exchange(now, item, room)
+			s.loop.LogDropped(err)
+			answers = append(answers, more...)
 		}
 	})
-	if err != nil {
-		return nil, err
-	}
-	for item := range replica.Items(items) {
-		if !replica.IsMetadata(item) {
-			collect(s.cfg.ExchangeMapItem(item, room))
-		}
-	}
-	return answers, nil
+	return answers, err
 }
 
 // TakeItems handles the items that answer a stream. Any goroutine but the loop may call it.
 func (s *Store) TakeItems(items []byte) error {
 	count := 0
-	for item := range replica.Items(items) {
-		if !replica.IsEntry(item) {
-			return errNoEntries
-		}
+	for range replica.Items(items) {
 		count++
 	}
 	_, err := s.handleItems(items, count, 0)
 	return err
 }
-
-// A member that was away for days answers with a question about deletions.
-var errNoEntries = errors.New("selkie: the member has not answered with its entries")
 
 // Joined sends our metadata to the member that we joined through, which is about to announce us to
 // the cluster.
@@ -198,7 +174,7 @@ func (s *Store) push(to swim.ID, own []byte) {
 	s.pushesLeft--
 	self := s.core.Self().ID
 	s.loop.Go(func() {
-		if err := AskForItems(s.loop.Context(), s.cfg.Streams, self, to, [][]byte{own}, s.TakeItems); err != nil {
+		if err := askForItems(s.loop.Context(), s.cfg.Streams, self, to, [][]byte{own}, s.TakeItems); err != nil {
 			s.loop.Log().Debug("our tags were not sent, so the member will ask for them", "member", to.Addr(), "error", err)
 		}
 	})
@@ -264,16 +240,16 @@ func (s *Store) fetch(from swim.ID, items ...[]byte) {
 	s.fetching = true
 	self := s.core.Self().ID
 	s.loop.Go(func() {
-		if err := AskForItems(s.loop.Context(), s.cfg.Streams, self, from, items, s.TakeItems); err != nil {
+		if err := askForItems(s.loop.Context(), s.cfg.Streams, self, from, items, s.TakeItems); err != nil {
 			s.loop.Log().Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
 		s.loop.DoIfOpen(func() { s.fetching = false })
 	})
 }
 
-// AskForItems sends items to a member over a stream, and passes the answers to take. It gives up
+// askForItems sends items to a member over a stream, and passes the answers to take. It gives up
 // after itemsTime of silence.
-func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, take func(items []byte) error) error {
+func askForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, take func(items []byte) error) error {
 	question := link.AppendMessage(nil, link.KindEntries, from, to)
 	for _, item := range items {
 		question = replica.AppendItem(question, item)

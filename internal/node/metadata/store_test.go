@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pace"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -59,23 +58,6 @@ func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
 	assert.Equal(t, "without streams", s.mayFetch(parttest.Ann), false)
 }
 
-func TestEntriesArePackedIntoFewMessages(t *testing.T) { synctest.Test(t, testPacking) }
-
-func testPacking(t *testing.T) {
-	defer time.Sleep(2 * time.Second)
-	var entries []replica.Entry
-	for _, key := range []string{"a", "b", "c"} {
-		entries = append(entries, replica.Entry{Map: "m", Key: key, Value: make([]byte, replica.MaxValue/3)})
-	}
-	s, _ := idleShared(t, entries...)
-	log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
-	go parttest.RunCalls(s.loop, time.Second)
-	parts, err := s.Answer(replica.AppendItem(replica.AppendItem(nil, []byte("junk")), replica.WantAll()))
-	assert.Must(t, err)
-	assert.Equal(t, "messages", len(parts), 2)
-	log.Want(t, "not an item")
-}
-
 func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := idleShared(t)
@@ -103,18 +85,13 @@ func TestDamagedSavedEntriesAreLogged(t *testing.T) {
 }
 
 // idleShared returns a store on an idle loop, beside maps with some entries.
-func idleShared(t *testing.T, entries ...replica.Entry) (*Store, *parttest.Tap) {
-	l, p, maps := parttest.IdleLoop(t), &parttest.Tap{}, &replica.Store{}
+func idleShared(t *testing.T) (*Store, *parttest.Tap) {
+	l, p := parttest.IdleLoop(t), &parttest.Tap{}
 	parttest.StopAtEnd(t, l)
-	for _, e := range entries {
-		_, err := maps.Write(time.Now(), e.Map, e.Key, e.Value)
-		assert.Must(t, err)
-	}
 	trips := pace.NewRoundTrips(time.Second / 2)
 	s := NewStore(Config{
 		RoundTrips: trips, Budget: pace.NewBudget(trips),
 		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(swim.ID) {}, OnlyStreamsArrive: func() bool { return false },
-		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
 	})
 	s.FollowSelf()
 	return s, p

@@ -11,7 +11,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/inspect"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -172,7 +171,6 @@ type contact struct {
 	outcome  reach.Outcome
 	member   swim.ID
 	stream   netip.AddrPort // stream is the address that was dialled.
-	features feature.Set    // The features are known only after a stream.
 	isPrompt bool           // A datagram was answered in half of the least time that a connection has to open.
 }
 
@@ -245,7 +243,6 @@ func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at neti
 	err := t.requests.Streams().AskAddressWithin(ctx, connecting, at, question, func(m link.Message) error {
 		c.outcome = reach.Works
 		c.member = m.From
-		c.features = feature.Read(m.Body)
 		if m.From == self || (want != (swim.ID{}) && m.From.Addr() != want.Addr()) {
 			c.outcome = reach.Misled
 		}
@@ -263,7 +260,7 @@ func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at neti
 // askBack asks a member that has answered to test the paths back to us, unless it already has. It
 // asks over the path of c.
 func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
-	if c.outcome != reach.Works || trial.IsOld || trial.Outcomes[reach.DatagramsIn] != reach.Untried {
+	if c.outcome != reach.Works || trial.Outcomes[reach.DatagramsIn] != reach.Untried {
 		return
 	}
 	r := t.requests
@@ -272,13 +269,7 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	timeout := t.timeoutFor(c.member)
 	ctx, cancel := context.WithTimeout(t.env.Context(), 2*timeout)
 	defer cancel()
-	if c.path == reach.Echo {
-		var err error
-		if c.features, err = t.features.Of(ctx, c.member); err != nil {
-			return
-		}
-	}
-	if trial.IsOld = !c.features.Has(feature.Trials); trial.IsOld {
+	if c.path == reach.Echo && t.features.Greet(ctx, c.member) != nil {
 		return
 	}
 	arrived := make(chan peer.Reply, 1)

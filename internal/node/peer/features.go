@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -14,10 +15,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Features finds out what the releases of other members can do. Our feature bits are appended to a
-// ping, or to a link.KindWho over a stream, and the answer has the other side's. A member of
-// release 0.2 ignores the extra bytes and answers without any. So it is known to be old after one
-// round trip, and does not count the message as dropped.
+// Features greets other members, and finds out what their releases can do. Our feature bits are
+// appended to a ping, or to a link.KindWho over a stream, and the answer has the other side's.
 type Features struct {
 	table    *feature.Table
 	ours     atomic.Uint64
@@ -32,9 +31,21 @@ func NewFeatures(r *Client) *Features {
 	return f
 }
 
-// Of returns the features of a member, and asks it if they are unknown.
-func (f *Features) Of(ctx context.Context, id swim.ID) (feature.Set, error) {
-	return f.table.Of(ctx, id)
+// ErrTooOld is the error for a member whose release we cannot work with.
+var ErrTooOld = errors.New("selkie: the member runs release 0.2")
+
+// Greet returns nil once a member has answered us, unless it is too old. A member is asked once.
+func (f *Features) Greet(ctx context.Context, id swim.ID) error {
+	theirs, err := f.table.Of(ctx, id)
+	if err == nil && theirs.IsTooOld() {
+		return ErrTooOld
+	}
+	return err
+}
+
+// TooOld returns the active members that have turned out to be too old. The loop calls it.
+func (f *Features) TooOld() []swim.ID {
+	return slices.DeleteFunc(f.table.Lacking(), func(id swim.ID) bool { return !f.requests.loop.IsActive(id) })
 }
 
 // Prune forgets members that are no longer active, if the table has grown beyond the active ones.
@@ -57,18 +68,6 @@ func (f *Features) SetOurs(ours feature.Set) { f.ours.Store(uint64(ours)) }
 
 // Ours returns the features that we announce.
 func (f *Features) Ours() feature.Set { return feature.Set(f.ours.Load()) }
-
-// Lacks reports whether a member is known not to have a feature. It does not wait.
-func (f *Features) Lacks(id swim.ID, one feature.Set) bool {
-	theirs, isKnown := f.table.Known(id)
-	return isKnown && !theirs.Has(one)
-}
-
-// Has reports whether a member is known to have a feature. It does not wait.
-func (f *Features) Has(id swim.ID, one feature.Set) bool {
-	theirs, _ := f.table.Known(id)
-	return theirs.Has(one)
-}
 
 // ask asks a member for its features, in up to four datagrams. Only a process at its address can
 // answer, so success also shows that the address is real.

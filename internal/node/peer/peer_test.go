@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
@@ -79,9 +80,7 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 		var callers sync.WaitGroup
 		for range 10 {
 			callers.Go(func() {
-				got, err := f.Of(t.Context(), parttest.Ann)
-				assert.WantError(t, "asking", err, nil)
-				assert.Equal(t, "features", got, 5)
+				assert.Must(t, f.Greet(t.Context(), parttest.Ann))
 			})
 		}
 		parttest.RunCalls(p.Loop, time.Millisecond)
@@ -99,7 +98,7 @@ func TestOpenQuestionForFeaturesStartsAgainAfterARejoin(t *testing.T) {
 		var callers sync.WaitGroup
 		for range 3 {
 			callers.Go(func() {
-				_, err := f.Of(t.Context(), parttest.Ann)
+				err := f.Greet(t.Context(), parttest.Ann)
 				assert.WantError(t, "asking", err, nil)
 			})
 		}
@@ -108,7 +107,7 @@ func TestOpenQuestionForFeaturesStartsAgainAfterARejoin(t *testing.T) {
 		parttest.RunCalls(p.Loop, time.Millisecond)
 		sent := p.Messages()
 		assert.Equal(t, "questions", len(sent), 2)
-		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: sent[len(sent)-1].Body[:8]})
+		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: feature.Ours.Append(sent[len(sent)-1].Body[:8])})
 		callers.Wait()
 	})
 }

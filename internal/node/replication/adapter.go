@@ -8,10 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
-	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
@@ -63,7 +61,6 @@ type AdapterConfig struct {
 	Loop     *loop.Loop // The loop must already have its core.
 	Client   *peer.Client
 	Features *peer.Features
-	Metadata *metadata.Store // The store carries the map items of members of release 0.2.
 	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
@@ -86,7 +83,7 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	c.spreader = c.newRelay()
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
-		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relays: c.relays, Handle: c.handle,
+		Greet: cfg.Features.Greet, Datagram: c.datagram, Stream: c.stream, Relays: c.relays, Handle: c.handle,
 		Go:   cfg.Loop.Go, // The endpoint starts goroutines only from the loop.
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
@@ -130,9 +127,6 @@ func (c *Adapter) LastArrival() time.Time {
 	}
 	return c.newcomers[len(c.newcomers)-1].since
 }
-
-// Pipelines implements [Cluster].
-func (c *Adapter) Pipelines(id swim.ID) bool { return c.cfg.Features.Has(id, feature.Pipelining) }
 
 // AppendNewcomers implements [Cluster].
 func (c *Adapter) AppendNewcomers(b []byte) []byte {

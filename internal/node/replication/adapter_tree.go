@@ -3,7 +3,6 @@ package replication
 import (
 	"context"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/swim"
@@ -11,10 +10,9 @@ import (
 
 func (c *Adapter) newRelay() *tree.Relay {
 	return tree.New(tree.Config{
-		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: c.cfg.Take, IsOlder: c.CannotRelay,
-		IgnoresZones: func(id swim.ID) bool { return c.cfg.Features.Lacks(id, feature.Zones) },
-		BatchSize:    func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
-		HasBacklog:   c.client.Budget().HasBacklog, Go: c.Go, Period: c.period,
+		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: c.cfg.Take,
+		BatchSize:  func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
+		HasBacklog: c.client.Budget().HasBacklog, Go: c.Go, Period: c.period,
 	})
 }
 
@@ -25,7 +23,7 @@ func (c *Adapter) newView(r *roster) *tree.View {
 	view := tree.NewView(r.self, r.others, func(m swim.Member[swim.ID]) (string, bool) {
 		zone, isKnown := c.cfg.ZoneOf(m)
 		isComplete = isComplete && isKnown
-		return zone, isKnown && c.cfg.Features.Ours().Has(feature.Zones)
+		return zone, isKnown
 	}, c.cfg.Shape)
 	if !isComplete {
 		c.expiry.Reset(min(c.period/5, rosterLife))
@@ -54,7 +52,7 @@ func (c *Adapter) handle(from swim.ID, question []byte) ([]byte, error) {
 
 // Tree implements [Cluster].
 func (c *Adapter) Tree() *tree.View {
-	if r := c.current(); r.active > c.cfg.Shape.MaxDirect && c.cfg.Features.Ours().Has(feature.Relays) {
+	if r := c.current(); r.active > c.cfg.Shape.MaxDirect {
 		return r.view()
 	}
 	return nil
@@ -63,21 +61,13 @@ func (c *Adapter) Tree() *tree.View {
 // Relay implements [Cluster]. The loop may call it.
 func (c *Adapter) Relay() *tree.Relay { return c.spreader }
 
-// CannotRelay implements [Cluster].
-func (c *Adapter) CannotRelay(id swim.ID) bool { return c.cfg.Features.Lacks(id, feature.Relays) }
-
 func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error) {
-	kind, needed := forRelay, feature.Relays
+	kind := forRelay
 	if isInZone {
 		kind = forRelayInZone
-		needed = feature.Relays | feature.Zones
 	}
-	// The call is made even if the question for the features fails, because it may pass through a
-	// third member. A member that is too old to relay then refuses it.
-	if theirs, err := c.cfg.Features.Of(ctx, to); err != nil {
+	if c.cfg.Features.Greet(ctx, to) != nil { // The call may still pass through a third member.
 		stalled()
-	} else if !theirs.Has(needed) {
-		return nil, rpc.ErrOlder
 	}
 	return c.Call(rpc.WhenStalled(rpc.AsBulk(ctx, false), stalled), to, append([]byte{kind}, question...), 0)
 }

@@ -27,7 +27,6 @@ import (
 type Broadcasts struct {
 	cfg     BroadcastsConfig
 	cluster Cluster
-	older   gossiper
 	starts  starts
 	missed  atomic.Uint64
 
@@ -67,14 +66,13 @@ var errOvertaken = errors.New("earlier broadcasts have not arrived yet")
 // NewBroadcasts returns the sender and receiver of a node's broadcasts.
 func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
 	return &Broadcasts{
-		cfg: cfg, cluster: cluster, older: newGossiper(cluster), senders: make(map[uint64]position),
+		cfg: cfg, cluster: cluster, senders: make(map[uint64]position),
 		starts: starts{cluster: cluster, quick: cfg.Period / 4, ours: time.Now(), known: make(map[swim.ID]time.Time)},
 	}
 }
 
-// Add broadcasts an item, and retains the slice. The topic name has at most 255 bytes. Members of
-// release 0.2 get only the default topic. The error wraps [swim.ErrFull], or comes from
-// [Cluster.Refusal].
+// Add broadcasts an item, and retains the slice. The topic name has at most 255 bytes. The error
+// wraps [swim.ErrFull], or comes from [Cluster.Refusal].
 func (b *Broadcasts) Add(topic string, item []byte) error {
 	c, ok := b.ours.Load(topic)
 	if !ok {
@@ -191,7 +189,6 @@ func (b *Broadcasts) HandOver(ctx context.Context) error {
 				return err
 			}
 		}
-		b.older.linger(ctx, b.cfg.Period)
 		if !slices.ContainsFunc(b.channels(), (*channel).isPending) { // A member may have come back meanwhile.
 			return nil
 		}

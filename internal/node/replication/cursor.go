@@ -35,8 +35,6 @@ type cursor struct {
 	// nil.
 	confirmedAt time.Time
 	ping        *ping
-	// cannotRelay says that the member is of a release that the relays do not serve.
-	cannotRelay bool
 	// sending has the goroutines that send to the member. It is nil if there is none.
 	sending *sending
 }
@@ -58,7 +56,6 @@ func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
 		c.from = c.taken
 		c.unrelayed = relayed
 		c.silentSince = time.Time{}
-		c.cannotRelay = false
 		c.ping = nil
 	}
 	c.member = m

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/selkie-go/selkie/internal/node/replication/rpc"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -36,10 +34,7 @@ func (m *Maps) CatchUp(ctx context.Context, from swim.ID) error {
 
 func (m *Maps) copyWhole(ctx context.Context, from swim.ID) error {
 	flags, err := m.repair(ctx, from, true)
-	switch {
-	case errors.Is(err, rpc.ErrOlder):
-		return m.cluster.Exchange(ctx, from, replica.WantAll())
-	case err == nil && flags&flagComplete == 0:
+	if err == nil && flags&flagComplete == 0 {
 		return errSourceIsJoining
 	}
 	return err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,12 +19,11 @@ import (
 
 // A star is a cluster in which we call the maps of other members, and nobody calls us.
 type star struct {
-	Cluster // the methods for members of release 0.2 are not called
+	Cluster // the other methods are not called
 	t       *testing.T
 	members Members
 	others  map[swim.ID]*Maps
 	delay   time.Duration // of an answer
-	isOlder bool          // the others say nothing about their functions, like release 0.3
 	calls   atomic.Int64
 
 	isSending bool // the others say that their writes are slow to reach us
@@ -35,7 +33,6 @@ func (s *star) Members() Members                 { return s.members }
 func (s *star) Window() int                      { return 1 << 20 }
 func (s *star) RetryAfter(swim.ID) time.Duration { return s.delay * 3 / 2 }
 func (s *star) Tree() *tree.View                 { return nil }
-func (s *star) CannotRelay(swim.ID) bool         { return false }
 func (s *star) Refusal() error                   { return nil }
 func (s *star) Go(f func(context.Context))       { go f(s.t.Context()) }
 
@@ -45,9 +42,6 @@ func (s *star) Call(ctx context.Context, to swim.ID, question []byte, _ int) ([]
 		return nil, err
 	}
 	answer, err := Answer(s.others[to], nil, swim.ID{}, question)
-	if err == nil && s.isOlder {
-		answer[8] &^= flagFunctions | flagNoFunctions
-	}
 	if err == nil && s.isSending {
 		answer[8] |= flagSending
 	}
@@ -154,67 +148,6 @@ func TestHandoverFindsTheOneMemberWithTheFunction(t *testing.T) {
 		began := time.Now()
 		if err := m.HandOver(t.Context()); err != nil || time.Since(began) > 50*s.delay {
 			t.Errorf("after %v: %v", time.Since(began), err)
-		}
-	})
-}
-
-func TestMemberOfRelease03CountsIfItHasKeptTheValue(t *testing.T) {
-	for _, c := range []struct {
-		theirs replica.MergeFunc
-		want   error
-	}{{letters, nil}, {greater, errNotKept}} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStar(t, c.theirs)
-			s.isOlder = true
-			m := s.newMaps(letters)
-			write(t, m, "m", "z")
-			if err := syncAll(t, m); err != nil {
-				t.Errorf("the first value: %v", err)
-			}
-			write(t, m, "m", "a")
-			if err := syncAll(t, m); !errors.Is(err, c.want) || s.calls.Load() > 200 {
-				t.Errorf("Sync after %d calls: %v, want %v", s.calls.Load(), err, c.want)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-			defer cancel()
-			if err := m.HandOver(ctx); !errors.Is(err, c.want) {
-				t.Errorf("HandOver: %v, want %v", err, c.want)
-			}
-		})
-	}
-}
-
-func TestValueThatKeepsDifferingIsReportedUntilItIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newStar(t, letters)
-		s.isOlder = true
-		m, other := s.newMaps(nil), s.members.Active()[0]
-		harmAfterRepairs := func(disputed *replica.Entry, count int) string {
-			for range count {
-				m.unmerged.noteRepair(other, disputed)
-				m.Unmerged()
-				time.Sleep(time.Second)
-			}
-			return m.Unmerged()
-		}
-		copyWrite := func(value string) (e *replica.Entry) {
-			s.others[other].With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "m", "k", []byte(value)) })
-			if _, err := m.repair(t.Context(), other, false); err != nil {
-				t.Fatal(err)
-			}
-			m.With(func(store *replica.Store) { e = store.Get("m", "k") })
-			return e
-		}
-		e := copyWrite("a")
-		if harm := harmAfterRepairs(e, disputePeriods); harm != "" {
-			t.Errorf("too early: %s", harm)
-		}
-		if harm := harmAfterRepairs(e, 1); !strings.Contains(harm, "differs") {
-			t.Errorf("a lasting difference: %q", harm)
-		}
-		copyWrite("b")
-		if harm := harmAfterRepairs(nil, 1); harm != "" {
-			t.Errorf("after the next write: %s", harm)
 		}
 	})
 }

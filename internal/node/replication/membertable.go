@@ -34,33 +34,3 @@ func (t *memberTable[V]) of(id swim.ID) (fact V, isKnown bool) {
 	fact, isKnown = t.known[id]
 	return fact, isKnown
 }
-
-func (t *memberTable[V]) has(id swim.ID) bool {
-	_, isKnown := t.of(id)
-	return isKnown
-}
-
-func (t *memberTable[V]) isEmpty() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.known) == 0
-}
-
-// anyActive reports whether the table has an active member, and drops inactive members that it
-// comes across. It gets the members only if the table is not empty, because that may wait for the
-// loop.
-func (t *memberTable[V]) anyActive(getMembers func() Members) bool {
-	if t.isEmpty() {
-		return false
-	}
-	members := getMembers()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for id := range t.known {
-		if members.IsActive(id) {
-			return true
-		}
-		delete(t.known, id)
-	}
-	return false
-}

@@ -11,18 +11,12 @@ import (
 )
 
 // This file tracks which merged values are safe, that is, held by another member that will keep
-// them. That member needs the map's merge function, or it would keep only the latest write. An
-// older member does not list its functions, so a value is safe there only after a check has found
-// it there.
+// them. That member needs the map's merge function, or it would keep only the latest write.
 
-// A functionList is what a member says about its merge functions.
-type functionList struct {
-	isOlder bool // The member's release does not list its functions.
-	names   []string
-}
+// A functionList has the names of the maps whose merge functions a member has.
+type functionList []string
 
-func (l functionList) has(name string) bool     { return slices.Contains(l.names, name) }
-func (l functionList) mayHave(name string) bool { return l.isOlder || l.has(name) }
+func (l functionList) has(name string) bool { return slices.Contains(l, name) }
 
 // functionsOf returns a member's merge functions, and asks for them unless they are cached or its
 // flags say enough.
@@ -31,14 +25,13 @@ func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functio
 	if isKnown {
 		return l, nil
 	}
-	l.isOlder = flags&(flagFunctions|flagNoFunctions) == 0
 	if flags&flagFunctions != 0 {
 		answer, _, err := m.call(ctx, id, replica.AskFunctions())
 		if err != nil {
 			return l, err
 		}
 		for name := range replica.Items(answer) {
-			l.names = append(l.names, string(name))
+			l = append(l, string(name))
 		}
 	}
 	m.functions.note(id, l, m.cluster.Members())

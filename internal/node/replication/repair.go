@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/joining"
-	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -92,10 +91,7 @@ func (m *Maps) catchUp(ctx context.Context, with swim.ID) {
 		return
 	}
 	left := m.catchUps.Add(-1)
-	switch flags, err := m.repair(ctx, with, true); {
-	case errors.Is(err, rpc.ErrOlder):
-		m.sketch(with)
-	case flags&flagComplete == 0:
+	if flags, _ := m.repair(ctx, with, true); flags&flagComplete == 0 {
 		return
 	}
 	m.catchUps.CompareAndSwap(left, 0) // A new count stays, because we were down again meanwhile.
@@ -168,15 +164,10 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		m.With(func(s *replica.Store) { s.NoteMeeting(m.cfg.Now()) })
 		return
 	}
-	var differs, isEqual bool
-	m.With(func(s *replica.Store) {
-		differs = s.Differs(m.cfg.Now(), d.sum)
-		isEqual = s.Summary().Matches(d.sum)
-	})
+	var differs bool
+	m.With(func(s *replica.Store) { differs = s.Differs(m.cfg.Now(), d.sum) })
 	if s := m.Status(); s.Matches(d.sum) {
 		m.out.markSafe(s.writes)
-		m.matched.Store(&d)
-		m.unmerged.noteRepair(d.from, nil)
 	}
 	isComplete := m.IsComplete()
 	if isComplete && !differs && !m.cfg.Joining.Standing().IsRefreshing {
@@ -185,22 +176,13 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	// Entries would travel twice while the member is still copying, or while writes between us are
 	// on their way.
 	var isDeclined bool
-	_, err := m.runRepair(ctx, m.store.NewRepair(), d.from, func(flags byte) bool {
+	_, _ = m.runRepair(ctx, d.from, func(flags byte) bool {
 		hasBacklog := flags&flagSending != 0 || m.out.isBehind(d.from)
 		isDeclined = isComplete && (flags&flagComplete == 0 || (hasBacklog && m.postponeRepair()))
 		return !isDeclined
 	})
 	if !isDeclined {
 		m.nextRepair = time.Time{}
-	}
-	switch isOlder := errors.Is(err, rpc.ErrOlder); {
-	case isOlder && differs:
-		m.sketch(d.from)
-	case isOlder && isEqual: // Equal digests are enough where no stream works.
-		if d.sum == 0 { // The packet may have had no room for the digest.
-			_, _ = m.copyFrom(ctx, d.from)
-		}
-		m.noteCopy(joining.Copy{From: d.from, HasJoined: true})
 	}
 }
 
@@ -221,17 +203,12 @@ func (m *Maps) complete(ctx context.Context) {
 	}
 }
 
-// copyFrom gets all entries of a member of any version, and returns its flags. Once we have the
+// copyFrom gets all entries of a member, and returns its flags. Once we have the
 // maps, it leaves the exchange to a member that is still copying (rule W9).
 func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error) {
 	flags, err = m.repair(ctx, id, m.IsComplete())
-	switch {
-	case errors.Is(err, errRefused):
+	if errors.Is(err, errRefused) {
 		return flags, nil
-	case errors.Is(err, rpc.ErrOlder):
-		if err = m.cluster.Exchange(ctx, id, replica.WantAll()); err == nil {
-			m.noteCopy(joining.Copy{From: id, HasJoined: true})
-		}
 	}
 	return flags, err
 }
@@ -240,7 +217,7 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error)
 // unlessJoining is set and the member is still copying the maps, repair stops early, because the
 // entries would otherwise be sent twice.
 func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (all byte, err error) {
-	return m.runRepair(ctx, m.store.NewRepair(), with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
+	return m.runRepair(ctx, with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
 }
 
 // ObserveRepairs lets a test learn when a repair has found a difference, before each further call
@@ -249,9 +226,10 @@ func (m *Maps) ObserveRepairs(observe func(with swim.ID)) { m.observeRepair = ob
 
 // runRepair carries out a repair with a member. It stops early if goesOn returns false for the
 // flags of an answer.
-func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
+func (m *Maps) runRepair(ctx context.Context, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
+	r := m.store.NewRepair()
 	var question []byte
 	var received int
 	writes, hasJoined := m.Status().writes, true
@@ -263,7 +241,7 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 			return 0, err
 		}
 		isFast := float64(len(answer)) > fastRate*time.Since(asked).Seconds()
-		r.WantsMore = flags&flagLargeAnswers != 0 && len(answer) >= replica.BatchSize && isFast
+		r.WantsMore = len(answer) >= replica.BatchSize && isFast
 		hasJoined = hasJoined && flags&flagComplete != 0
 		all |= flags
 		m.With(func(*replica.Store) {
@@ -282,7 +260,6 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 			m.cfg.Joining.NoteLongCopy(joining.Copy{From: with, HasJoined: hasJoined, WasAlone: all&flagWasAlone != 0})
 		}
 	}
-	m.unmerged.noteRepair(with, r.Disputed)
 	m.noteCopy(joining.Copy{From: with, HasJoined: hasJoined, WasAlone: all&flagWasAlone != 0})
 	if r.Refused {
 		return all, errRefused

@@ -4,9 +4,9 @@
 // In a large cluster under load, the relays of package tree carry the data. Otherwise, and for the
 // members that they miss, the writer sends to each member itself, in batches, and repeats a batch
 // until it is confirmed. Gossip could not do that: it carries a few packets a second, and nobody
-// learns what it has lost. It is used only for members of release 0.2. [Maps] and [Broadcasts] have
-// an outbox each, and run beside the goroutine of the protocol, so that none of the three waits for
-// another. docs/internals/replication.md has the rules.
+// learns what it has lost. [Maps] and [Broadcasts] have an outbox each, and run beside the
+// goroutine of the protocol, so that none of the three waits for another.
+// docs/internals/replication.md has the rules.
 package replication
 
 import (
@@ -35,12 +35,6 @@ type Cluster interface {
 	// ChooseDirect reports whether a large cluster is to get a small batch from us instead of from
 	// the relays, and counts the batch if so. It does not wait.
 	ChooseDirect(*tree.View) bool
-	// Pipelines reports whether a member is known to take broadcasts ahead of a confirmation. It
-	// does not wait.
-	Pipelines(swim.ID) bool
-	// CannotRelay reports whether a member is known to be of a release without relays. It does not
-	// wait.
-	CannotRelay(swim.ID) bool
 	// Window returns how many bytes the node may have in flight. It does not wait.
 	Window() int
 	// RetryAfter returns how long to wait for a member's answer before retrying. It does not block.
@@ -57,17 +51,6 @@ type Cluster interface {
 	// Go starts a goroutine, unless the node has ended. The context ends with the node. It does not
 	// wait.
 	Go(func(context.Context))
-
-	// The rest is for members of release 0.2.
-
-	// Gossip queues items for gossip, and returns how many found room.
-	Gossip(items [][]byte) int
-	// SendItem sends an item to a member in a datagram.
-	SendItem(to swim.ID, item []byte)
-	// Exchange sends up to three items to a member over a stream, and handles its answers.
-	Exchange(ctx context.Context, to swim.ID, items ...[]byte) error
-	// Ask is like Exchange, but returns the items in the reply.
-	Ask(ctx context.Context, to swim.ID, items ...[]byte) ([][]byte, error)
 }
 
 // Members has members by their addresses. It is never changed.
@@ -168,12 +151,3 @@ func newChanMutex() chanMutex { return make(chanMutex, 1) }
 
 func (t chanMutex) lock()   { t <- struct{}{} }
 func (t chanMutex) unlock() { <-t }
-
-func (t chanMutex) tryLock() bool {
-	select {
-	case t <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}

@@ -1,8 +1,6 @@
 // Package index is a hash table of small numbers.
 package index
 
-import "slices"
-
 // An Index finds slots by a hash. Several slots may have the same hash, so the caller
 // compares what the slots hold.
 //
@@ -107,6 +105,3 @@ func (x *Index) Remove(hash, slot uint32) {
 	x.table[hole] = 0
 	x.used--
 }
-
-// Clone returns a copy that shares no memory.
-func (x *Index) Clone() Index { return Index{slices.Clone(x.table), x.used} }

@@ -1,8 +1,6 @@
 // Package ring is a queue of items that are sent several times.
 package ring
 
-import "slices"
-
 // A Ring holds items that are sent several times: fewest transmissions first, and then
 // longest waiting. The caller keeps the place of each item in the ring. The zero value
 // is empty.
@@ -296,12 +294,4 @@ func (r *Ring) Each(yield func(item uint32, sent int)) {
 			}
 		}
 	}
-}
-
-// Clone returns a copy that shares no memory.
-func (r *Ring) Clone() Ring {
-	c := *r
-	c.items, c.waiting = slices.Clone(c.items), slices.Clone(c.waiting)
-	c.bound, c.live = slices.Clone(c.bound), slices.Clone(c.live)
-	return c
 }

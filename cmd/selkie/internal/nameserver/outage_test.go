@@ -215,7 +215,7 @@ func TestASilentMemberLeavesTheAnswersWhileItIsASuspect(t *testing.T) {
 		nodetest.WantState(s.t, s.nodes[0], parttest.Addr(4), selkie.Suspect)
 		assert.Equal(s.t, "web", s.ask("web"), "NOERROR 3")
 		assert.Equal(s.t, "db, which has no other endpoint", s.ask("db"), "NOERROR 1")
-		assert.Equal(s.t, "endpoints of the node", len(s.nodes[0].Endpoints("web")), 4)
+		assert.Equal(s.t, "endpoints of the node", len(nodetest.Usable(s.nodes[0], "web")), 4)
 	})
 }
 

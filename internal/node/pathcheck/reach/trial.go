@@ -67,8 +67,6 @@ type Trial struct {
 	Outcomes [numPaths]Outcome
 	// HasAnswered says that the witness answered, at its own address or at the seed.
 	HasAnswered bool
-	// IsOld says that the witness runs a release that cannot test the paths back to us.
-	IsOld bool
 	// Seen is our source address as the witness saw it, if we asked over a stream.
 	Seen netip.Addr
 
@@ -84,8 +82,7 @@ func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
 }
 
-// isComplete reports whether the witness has answered, and has tested the return paths if its
-// release supports that.
+// isComplete reports whether the witness has answered, and has tested the return paths.
 func (t *Trial) isComplete() bool {
-	return t.HasAnswered && (t.IsOld || t.Outcomes[DatagramsIn] != Untried)
+	return t.HasAnswered && t.Outcomes[DatagramsIn] != Untried
 }

@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"net/netip"
 	"time"
 
@@ -27,14 +26,10 @@ const (
 const (
 	resultAnswered byte = iota
 	resultFailed
-	resultOlder
 )
 
 func resultOf(answer []byte, err error) []byte {
-	switch {
-	case errors.Is(err, ErrOlder):
-		return []byte{resultOlder}
-	case err != nil:
+	if err != nil {
 		return []byte{resultFailed}
 	}
 	return append([]byte{resultAnswered}, answer...)
@@ -46,8 +41,6 @@ func readResult(result []byte) ([]byte, error) {
 		return nil, errMalformed
 	case result[0] == resultAnswered:
 		return result[1:], nil
-	case result[0] == resultOlder:
-		return nil, ErrOlder
 	}
 	return nil, errFailed
 }

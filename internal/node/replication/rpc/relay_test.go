@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -19,10 +18,10 @@ func (n *network) startWithPreferredRelay(t *testing.T) *Endpoint {
 	return c
 }
 
-// replaceFeatures changes what an endpoint learns when it asks for the features of one member.
-func replaceFeatures(c *Endpoint, of int, ask func(context.Context) (feature.Set, error)) {
-	usual := c.cfg.Features
-	c.cfg.Features = func(ctx context.Context, id swim.ID) (feature.Set, error) {
+// replaceGreeting changes the result of greeting one member.
+func replaceGreeting(c *Endpoint, of int, ask func(context.Context) error) {
+	usual := c.cfg.Greet
+	c.cfg.Greet = func(ctx context.Context, id swim.ID) error {
 		if id == member(of) {
 			return ask(ctx)
 		}
@@ -30,15 +29,15 @@ func replaceFeatures(c *Endpoint, of int, ask func(context.Context) (feature.Set
 	}
 }
 
-func staySilent(ctx context.Context) (feature.Set, error) {
+func staySilent(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case <-time.After(10 * roundTrip):
 	}
-	return 0, errSilent
+	return errSilent
 }
 
-func beOlder(context.Context) (feature.Set, error) { return 0, nil }
+func refuse(context.Context) error { return errFailed }
 
 func wantCallThrough(t *testing.T, c *Endpoint, relay int, within time.Duration) {
 	t.Helper()
@@ -54,9 +53,9 @@ func wantCallThrough(t *testing.T, c *Endpoint, relay int, within time.Duration)
 func TestPreferredRelayThatAnswersIsTheOnlyOneAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := new(network).startWithPreferredRelay(t)
-		replaceFeatures(c, 2, func(context.Context) (feature.Set, error) {
+		replaceGreeting(c, 2, func(context.Context) error {
 			t.Error("the random relay is asked")
-			return 0, errSilent
+			return errSilent
 		})
 		wantCallThrough(t, c, 3, 0)
 	})
@@ -65,18 +64,18 @@ func TestPreferredRelayThatAnswersIsTheOnlyOneAsked(t *testing.T) {
 func TestPreferredRelayThatFailsDelaysACallByAtMostARoundTrip(t *testing.T) {
 	for name, test := range map[string]struct {
 		from, to int
-		fault    func(context.Context) (feature.Set, error)
+		fault    func(context.Context) error
 		delay    time.Duration
 	}{
 		"it is dead or paused": {0, 3, staySilent, roundTrip},
 		"it misses the target": {3, 1, staySilent, roundTrip},
-		"it is older":          {0, 3, beOlder, 0},
+		"it refuses":           {0, 3, refuse, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := new(network)
 				c := n.startWithPreferredRelay(t)
-				replaceFeatures(n.couriers[test.from], test.to, test.fault)
+				replaceGreeting(n.couriers[test.from], test.to, test.fault)
 				wantCallThrough(t, c, 2, test.delay)
 			})
 		})
@@ -84,11 +83,11 @@ func TestPreferredRelayThatFailsDelaysACallByAtMostARoundTrip(t *testing.T) {
 }
 
 func TestSlowPreferredRelayIsAwaitedIfTheOtherFails(t *testing.T) {
-	for _, fault := range []func(context.Context) (feature.Set, error){beOlder, staySilent} {
+	for _, fault := range []func(context.Context) error{refuse, staySilent} {
 		synctest.Test(t, func(t *testing.T) {
 			n := &network{work: 3 * roundTrip}
 			c := n.startWithPreferredRelay(t)
-			replaceFeatures(c, 2, fault)
+			replaceGreeting(c, 2, fault)
 			wantCallThrough(t, c, 3, n.work)
 		})
 	}

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -25,10 +24,7 @@ const MaxSize = 2 << 20
 const MinRoom = 2 * pieceHead
 
 var (
-	// ErrOlder means that the member runs a release which answers no calls.
-	ErrOlder = errors.New("the member is of an older version")
-
-	errUnknown   = errors.New("the member has not announced its features")
+	errUnknown   = errors.New("the member was not greeted")
 	errSilent    = errors.New("no answer")
 	errFailed    = errors.New("the call was refused")
 	errMalformed = errors.New("malformed call")
@@ -37,8 +33,8 @@ var (
 
 // A Config connects an endpoint to its node. All functions are called concurrently.
 type Config struct {
-	// Features returns what a member can do. It may have to ask.
-	Features func(context.Context, swim.ID) (feature.Set, error)
+	// Greet precedes a direct call. It introduces us to a member, and shows that its address is real.
+	Greet func(context.Context, swim.ID) error
 	// Datagram sends at most Room bytes to [Endpoint.HandleDatagram] of a member.
 	Datagram func(to swim.ID, body []byte) error
 	// Stream returns the result of [Endpoint.Answer] of a member.
@@ -162,7 +158,7 @@ type outcome struct {
 	isExhausted bool // All ways have failed.
 }
 
-func (o outcome) isAnswer() bool { return o.err == nil || errors.Is(o.err, ErrOlder) }
+func (o outcome) isAnswer() bool { return o.err == nil }
 
 // tryWays tries the given routes in order. A relayed attempt goes through via, or looks for a relay
 // if via is zero.
@@ -285,11 +281,8 @@ func (a attempt) transmission(bytes int, isStream bool) pace.Transmission {
 }
 
 func (c *Endpoint) direct(ctx context.Context, w way, a attempt) (result []byte, err error) {
-	switch theirs, err := c.cfg.Features(ctx, a.to); {
-	case err != nil:
+	if err := c.cfg.Greet(ctx, a.to); err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnknown, err)
-	case !theirs.Has(feature.Calls):
-		return nil, ErrOlder
 	}
 	if w == byStream {
 		result, err = c.stream(ctx, a)

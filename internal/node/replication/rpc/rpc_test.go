@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -24,7 +23,6 @@ const room, roundTrip = 1200, time.Second / 2
 type network struct {
 	noDatagrams, noStreams bool
 	isCut                  bool // between 0 and 1
-	isOlder                bool // number 1
 	hasNoRelay             bool // number 2 is silent
 	loss                   int  // of 100 datagrams
 	work                   time.Duration
@@ -58,14 +56,11 @@ func (n *network) start(t *testing.T) *Endpoint {
 			Relays:   func(swim.ID) (preferred, random swim.ID) { return swim.ID{}, member(2) },
 			Handle:   func(_ swim.ID, question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
 			Datagram: func(to swim.ID, body []byte) error { n.send(t, i, numberOf(to), body); return nil },
-			Features: func(_ context.Context, of swim.ID) (feature.Set, error) {
-				switch {
-				case n.isCut && i+numberOf(of) == 1:
-					return 0, errSilent
-				case n.isOlder && of == member(1):
-					return 0, nil
+			Greet: func(_ context.Context, of swim.ID) error {
+				if n.isCut && i+numberOf(of) == 1 {
+					return errSilent
 				}
-				return feature.Ours, nil
+				return nil
 			},
 			Stream: func(ctx context.Context, to swim.ID, call StreamCall) ([]byte, error) {
 				if n.noStreams || n.hasNoRelay && to == member(2) {
@@ -177,8 +172,6 @@ func TestSlowThirdMemberIsKeptWhileNoOtherWayWorks(t *testing.T) {
 
 func TestFailedCallSaysWhy(t *testing.T) {
 	for n, want := range map[*network]error{
-		{isOlder: true}:                                   ErrOlder,
-		{isOlder: true, isCut: true}:                      ErrOlder,
 		{noDatagrams: true, noStreams: true}:              errSilent,
 		{noDatagrams: true, noStreams: true, isCut: true}: errUnknown,
 	} {
@@ -226,8 +219,8 @@ func FuzzDatagrams(f *testing.F) {
 		c := New(Config{
 			RoundTrips: trips, Budget: pace.NewBudget(trips),
 			Room: room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
-			Handle:   func(swim.ID, []byte) ([]byte, error) { return make([]byte, 5000), nil },
-			Features: func(context.Context, swim.ID) (feature.Set, error) { return 0, nil },
+			Handle: func(swim.ID, []byte) ([]byte, error) { return make([]byte, 5000), nil },
+			Greet:  func(context.Context, swim.ID) error { return errSilent },
 		})
 		for _, body := range [][]byte{first, second} {
 			most = amplification * len(body)

@@ -27,10 +27,6 @@ type link struct {
 func (r *Relay) enqueue(t task) {
 	t.job.open++
 	to := t.ring.nodes[t.head].id
-	if r.cfg.IsOlder(to) {
-		t.abandon()
-		return
-	}
 	l := r.links[to]
 	if l == nil {
 		if r.links == nil {
@@ -174,16 +170,9 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err != nil && q.arc.isInZone && r.cfg.IgnoresZones(l.to) && !r.cfg.IsOlder(l.to) { // The call has revealed this.
-		r.relieve(l, func(t task) bool { return t.arc().isInZone })
-		return
-	}
 	l.isSilent = err != nil || malformed != nil
 	if l.isSilent {
 		l.nextPoll = time.Now().Add(longestPoll * r.interval)
-		if r.cfg.IsOlder(l.to) {
-			r.dissolve(l)
-		}
 		return
 	}
 	if isOverloaded && !r.isOverloaded {

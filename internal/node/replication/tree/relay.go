@@ -22,11 +22,6 @@ type Config struct {
 	// Take applies another member's parcel locally, and reports whether to confirm it. self is our
 	// identity.
 	Take func(self swim.ID, parcel []byte) bool
-	// IsOlder reports whether a member is known to be of a release that does not relay.
-	IsOlder func(swim.ID) bool
-	// IgnoresZones reports whether a member is known to be of a release that cannot relay within
-	// its zone.
-	IgnoresZones func(swim.ID) bool
 	// BatchSize returns how many bytes a call should have at most.
 	BatchSize func() int
 	// HasBacklog reports whether outgoing data is queued because this node's send window is full.

@@ -56,11 +56,10 @@ func (r *Relay) passOn(t task) {
 	}
 }
 
-// maySend reports whether the head of a task is able and likely to do it.
+// maySend reports whether the head of a task is likely to do it.
 func (r *Relay) maySend(t task) bool {
 	to := &t.ring.nodes[t.head]
-	isUnable := r.cfg.IsOlder(to.id) || (t.ring.isZone && r.cfg.IgnoresZones(to.id))
-	return !isUnable && !to.isSuspect && !t.since.Before(r.avoided[to.id])
+	return !to.isSuspect && !t.since.Before(r.avoided[to.id])
 }
 
 // bypass splits a task, so that its head gets only its own copy and we serve the members behind the

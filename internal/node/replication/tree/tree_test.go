@@ -68,28 +68,25 @@ type cluster struct {
 
 type member struct {
 	*Relay
-	view            *View
-	isDead, isOlder bool
-	ignoresZones    bool // it is of release 0.4
-	refuses         string
-	delay           time.Duration // of the calls to it
+	view    *View
+	isDead  bool
+	refuses string
+	delay   time.Duration // of the calls to it
 
 	calls     int       // that it has made
 	batchesTo []swim.ID // the receivers of those that had parcels
-	called    map[swim.ID]bool
 	got       map[string]int
 }
 
 func newCluster(t testing.TB, size int, knows func() bool) *cluster {
 	c := &cluster{members: make(map[swim.ID]*member)}
 	for i := range size {
-		m := &member{view: viewOf(i, size, knows), delay: time.Millisecond, got: make(map[string]int), called: make(map[swim.ID]bool)}
+		m := &member{view: viewOf(i, size, knows), delay: time.Millisecond, got: make(map[string]int)}
 		c.members[idOf(i)] = m
 		m.Relay = New(Config{
-			View: func() *View { return m.view }, IsOlder: func(id swim.ID) bool { return c.members[id].isOlder },
+			View:      func() *View { return m.view },
 			BatchSize: func() int { return 16 << 10 }, HasBacklog: func() bool { return false },
 			Go: func(f func(context.Context)) { go f(t.Context()) }, Period: time.Second,
-			IgnoresZones: func(id swim.ID) bool { return c.members[id].ignoresZones && m.hasCalled(c, id) },
 			Call: func(ctx context.Context, to swim.ID, question []byte, isInZone bool, _ func()) ([]byte, error) {
 				return c.call(ctx, m, to, question, isInZone)
 			},
@@ -109,11 +106,9 @@ func newCluster(t testing.TB, size int, knows func() bool) *cluster {
 func (c *cluster) call(ctx context.Context, from *member, id swim.ID, question []byte, isInZone bool) ([]byte, error) {
 	q, _ := readQuestion(question)
 	to := c.members[id]
-	isRefused := isInZone && to.ignoresZones
 	c.mu.Lock()
 	from.calls++
-	from.called[id] = true
-	if len(q.parcels) > 0 && !isRefused {
+	if len(q.parcels) > 0 {
 		from.batchesTo = append(from.batchesTo, id)
 	}
 	c.mu.Unlock()
@@ -122,17 +117,10 @@ func (c *cluster) call(ctx context.Context, from *member, id swim.ID, question [
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if to.isDead || isRefused {
+	if to.isDead {
 		return nil, errors.New("no answer")
 	}
 	return to.Answer(question, isInZone)
-}
-
-// hasCalled reports whether a member has had the chance to learn what another one can do.
-func (m *member) hasCalled(c *cluster, id swim.ID) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return m.called[id]
 }
 
 // spread lets each of the first members send its number, a few milliseconds after the one before.
@@ -227,15 +215,14 @@ func TestOnlyMembersThatHaveAParcelAreConfirmed(t *testing.T) {
 			}
 			for i := origins; i < size; i++ {
 				m := c.members[idOf(i)]
-				m.ignoresZones = seed >= 20 && random.IntN(2) == 0
-				m.isDead, m.isOlder, m.refuses = random.IntN(20) == 0, random.IntN(10) == 0, fmt.Sprint(random.IntN(50))
+				m.isDead, m.refuses = random.IntN(20) == 0, fmt.Sprint(random.IntN(50))
 			}
 			all := c.spread(origins)
 			time.Sleep(10 * time.Second)
 			for i, d := range all {
 				assert.Equal(t, "done", d.IsDone(), true)
 				for id, m := range c.members {
-					isOwed := ignorance == 0 && !m.isDead && !m.isOlder && m.refuses != fmt.Sprint(i)
+					isOwed := ignorance == 0 && !m.isDead && m.refuses != fmt.Sprint(i)
 					if id != idOf(i) && (d.HasReached(id) && c.copies(id, i) == 0 || isOwed && !d.HasReached(id)) {
 						t.Fatalf("seed %d: %v has %d copies of parcel %d; confirmed: %v", seed, id, c.copies(id, i), i, d.HasReached(id))
 					}

@@ -64,19 +64,6 @@ func TestAnotherMemberHeadsAZoneWhoseHeadHasFailed(t *testing.T) {
 	})
 }
 
-func TestOneUpgradedMemberInEachZoneIsEnough(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 60, always)
-		c.dealZones(always, inZones(3))
-		for id, m := range c.members {
-			m.ignoresZones = indexOf(id) >= 3
-		}
-		c.spreadAmongZones(t, 0) // The writer finds out which members are older.
-		c.spreadAmongZones(t, 1)
-		assert.Equal(t, "crossings", c.spreadAmongZones(t, 2), 2)
-	})
-}
-
 func TestZonesAreIgnoredIfThereIsOneOrTooMany(t *testing.T) {
 	unknownFrom := func(first, zones int) ZoneFunc {
 		return func(m swim.Member[swim.ID]) (string, bool) {

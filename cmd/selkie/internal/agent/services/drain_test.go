@@ -78,7 +78,7 @@ func TestServicesAreWithdrawnAtTheEndIfNoDrainFitsIntoTheTags(t *testing.T) {
 	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: node.Self().Addr()}), "")
 	clitest.WantError(t, "tag", node.SetTag("a", strings.Repeat("x", selkie.MaxMetadata-60)), "")
 	clitest.WantError(t, "the end", d.drainToEnd(), "are allowed")
-	if left := node.Endpoints("web"); len(left) > 0 {
+	if left := nodetest.Usable(node, "web"); len(left) > 0 {
 		t.Error(left)
 	}
 }

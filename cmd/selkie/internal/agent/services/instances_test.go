@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
@@ -103,6 +105,6 @@ func TestLabelsMoveToANewAddressOnlyWithIt(t *testing.T) {
 		b.failWith("timeout")
 		assert.Must(t, b.set(time.Minute, "green.web=2", "web=exec=b"))
 		b.after(time.Second, "web:1")
-		assert.Equal(t, "the green endpoints", len(b.node.Endpoints("green.web")), 0)
+		assert.Equal(t, "the green endpoints", len(nodetest.Usable(b.node, "green.web")), 0)
 	})
 }

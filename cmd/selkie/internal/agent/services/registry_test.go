@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -56,7 +57,7 @@ func TestAFullRegistryReplacesOnlyExpiredInstances(t *testing.T) {
 		time.Sleep(time.Minute + time.Second/2)
 		assert.Must(t, r.register(web(9000, ""), time.Hour))
 		clitest.WantError(t, "another", r.register(web(9001, ""), time.Hour), "256 instances already")
-		all := b.node.Endpoints("web")
+		all := nodetest.Usable(b.node, "web")
 		assert.Equal(t, "count, first and last", []int{len(all), int(all[0].Addr.Port()), int(all[len(all)-1].Addr.Port())}, []int{maxInstances, 2, 9000})
 	})
 }
@@ -110,7 +111,7 @@ func TestLongFailuresAreShortenedBeforeAServiceIsWithdrawn(t *testing.T) {
 		}
 		assert.Must(t, b.announcer.drain(name, strings.Repeat("y", servicetag.MaxReason)))
 		assert.Equal(t, "listed instances", len(slices.Collect(b.node.Self().Services())), maxInstances)
-		assert.Equal(t, "usable instances", len(b.node.Endpoints(name)), 0)
+		assert.Equal(t, "usable instances", len(nodetest.Usable(b.node, name)), 0)
 	})
 }
 

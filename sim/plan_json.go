@@ -6,46 +6,6 @@ import (
 	"slices"
 )
 
-// Rehearsal is the earlier name of [PlanRun].
-//
-// Deprecated: Use [PlanRun].
-type Rehearsal = PlanRun
-
-// MarkInfo is the earlier name of [CoveragePoint].
-//
-// Deprecated: Use [CoveragePoint].
-type MarkInfo = CoveragePoint
-
-// Marks is the earlier name of [CoveragePoints].
-//
-// Deprecated: Use [CoveragePoints].
-func Marks() []MarkInfo { return CoveragePoints() }
-
-// FaultTwin is the earlier name of [FaultDuplicate].
-//
-// Deprecated: Use [FaultDuplicate].
-const FaultTwin = FaultDuplicate
-
-// Meddle is the earlier name of [Node.Modify].
-//
-// Deprecated: Use [Node.Modify].
-func (n *Node) Meddle(with func(c *Core)) { n.Modify(with) }
-
-// upgraded returns the plan with today's names for those of release 0.1.
-func (p Plan) upgraded() Plan {
-	if p.Core != nil {
-		p.Healed = p.Core
-		p.Core = nil
-	}
-	p.Faults = slices.Clone(p.Faults)
-	for i := range p.Faults {
-		if p.Faults[i].Kind == "twin" {
-			p.Faults[i].Kind = FaultDuplicate
-		}
-	}
-	return p
-}
-
 // savedRules are the switches of the protocol in a plan or a fault of release 0.1.
 type savedRules struct {
 	Config struct{ Rules map[string]bool }
@@ -64,11 +24,19 @@ func (p *Plan) UnmarshalJSON(text []byte) error {
 	var saved struct {
 		savedRules
 		Faults []savedRules
+		Core   Set // Release 0.1 had this name for Healed.
 	}
 	if err := json.Unmarshal(text, &saved); err != nil {
 		return err
 	}
-	*p = p.upgraded()
+	if saved.Core != nil {
+		p.Healed = saved.Core
+	}
+	for i := range p.Faults {
+		if p.Faults[i].Kind == "twin" {
+			p.Faults[i].Kind = FaultDuplicate
+		}
+	}
 	p.removedRules = nil
 	for _, s := range append(saved.Faults, saved.savedRules) {
 		for _, rule := range slices.Sorted(maps.Keys(s.Config.Rules)) {
