@@ -119,7 +119,6 @@ func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
 			c.list[i].seed = true
 		} else if id.Addr() != c.self.addr {
 			c.list = append(c.list, contact[ID]{id: id, seed: true})
-			c.self.noteCluster()
 		}
 	}
 	c.rearm()

@@ -39,7 +39,6 @@ func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
 		}
 		return fmt.Errorf("%w: the announce to %v: %w", ErrEncode, to, err)
 	}
-	c.self.noteCluster()
 	c.contacts.arm()
 	return nil
 }

@@ -322,16 +322,3 @@ func TestRememberedAddressesMakeRoomForNewOnes(t *testing.T) {
 	}
 	c.wantThat("the list is bounded", len(c.contacts.list) <= maxContacts)
 }
-
-// Rule 6.10.
-func TestOnlyAFounderAcceptsTheCallOfAnOlderMember(t *testing.T) {
-	for _, isFounder := range []bool{true, false} {
-		c := newTestCore(t, calm(), "a")
-		if !isFounder {
-			equal(t, "the error", c.Announce(who{"seed", 1}, c.out), nil)
-		}
-		call := Header[who]{Dst: who{"a", 7}, Message: MessageAnnounce, Page: noPage}
-		equal(t, "the call is accepted", c.hear("b", call) == nil, isFounder)
-		equal(t, "the caller is a member", c.NumActive() == 1, isFounder)
-	}
-}
