@@ -32,11 +32,7 @@ func (p *Plan) UnmarshalJSON(text []byte) error {
 	if saved.Core != nil {
 		p.Healed = saved.Core
 	}
-	for i := range p.Faults {
-		if p.Faults[i].Kind == "twin" {
-			p.Faults[i].Kind = FaultDuplicate
-		}
-	}
+	p.Faults = withPresentKinds(p.Faults)
 	p.removedRules = nil
 	for _, s := range append(saved.Faults, saved.savedRules) {
 		for _, rule := range slices.Sorted(maps.Keys(s.Config.Rules)) {
@@ -46,4 +42,23 @@ func (p *Plan) UnmarshalJSON(text []byte) error {
 		}
 	}
 	return nil
+}
+
+// withPresentKinds replaces the kinds of faults that only saved plans have.
+func withPresentKinds(faults []Fault) []Fault {
+	var added []Fault
+	for i := range faults {
+		f := &faults[i]
+		switch f.Kind {
+		case "twin":
+			f.Kind = FaultDuplicate
+		case "downgrade": // Its nodes restart when it begins, and again when it ends.
+			f.Kind = FaultRestart
+			if f.For > 0 {
+				added = append(added, Fault{Name: f.Name + " end", Kind: FaultRestart, At: f.At + f.For, Nodes: f.Nodes})
+			}
+			f.For = 0
+		}
+	}
+	return append(faults, added...)
 }

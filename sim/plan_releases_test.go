@@ -54,7 +54,14 @@ func wantWhole[T any](t *testing.T, text string) {
 	}
 	got := leaves(map[string]any{}, "", fromJSON[any](t, string(saved)))
 	text = strings.NewReplacer(`"Core":`, `"Healed":`, `"Kind":"twin"`, `"Kind":"duplicate-address"`).Replace(text)
-	for path, want := range leaves(map[string]any{}, "", fromJSON[any](t, text)) {
+	wanted := leaves(map[string]any{}, "", fromJSON[any](t, text))
+	for path, kind := range wanted {
+		if fault, isKind := strings.CutSuffix(path, ".Kind"); isKind && kind == "downgrade" {
+			wanted[path] = string(FaultRestart)
+			delete(wanted, fault+".For") // TestSavedDowngradeRunsAsRestarts checks what becomes of it.
+		}
+	}
+	for path, want := range wanted {
 		if got[path] != want && !strings.Contains(path, ".Config.Rules.") {
 			t.Errorf("%s is %v, want %v", path, got[path], want)
 		}
@@ -75,7 +82,7 @@ func TestReleasedPlansLoadWhole(t *testing.T) {
 			for line := range strings.Lines(readReleased(t, file)) {
 				wantWhole[Plan](t, line)
 				for _, f := range fromJSON[Plan](t, line).Faults {
-					if _, known := faultEffects[f.Kind]; !known && f.Kind != "damage" && f.Kind != "downgrade" {
+					if _, known := faultEffects[f.Kind]; !known && f.Kind != "damage" {
 						t.Errorf("fault %q cannot run", f.Kind)
 					}
 				}
