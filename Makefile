@@ -58,7 +58,7 @@ sim:
 
 # Change the code in thousands of small ways, and print which changes no test notices; takes hours.
 mutants:
-	@status=0; for package in swim swim/internal/* internal/heap transport/sealed internal/replica . $(filter-out %/feature %/testhook,$(wildcard internal/node/*)); do go run ./lab mutate --package $$package || status=1; done; exit $$status
+	@status=0; for package in swim swim/internal/* internal/heap transport/sealed internal/replica . $(filter-out %/testhook,$(wildcard internal/node/*)); do go run ./lab mutate --package $$package || status=1; done; exit $$status
 
 # Run the tests of Serf, Alertmanager, dskit, ckit and Olric on our memberlist and on the original.
 compat:

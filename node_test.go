@@ -21,7 +21,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/inspect"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -39,14 +38,15 @@ import (
 
 func TestMembersAnnounceTheirFeatures(t *testing.T) {
 	for name, c := range map[string]struct {
-		theirs      feature.Set
+		theirs      peer.FeatureSet
 		noDatagrams bool
 	}{
-		"this version":               {feature.Ours, false},
-		"a later version":            {feature.Ours | 1<<63, false},
-		"release 0.2":                {0, false},
-		"this version over a stream": {feature.Ours, true},
-		"release 0.2 over a stream":  {0, true},
+		"this version":               {peer.OurFeatures, false},
+		"a later version":            {peer.OurFeatures | 1<<63, false},
+		"no features":                {0, false},
+		"one feature less":           {peer.OurFeatures >> 1, false},
+		"this version over a stream": {peer.OurFeatures, true},
+		"no features over a stream":  {0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -56,13 +56,11 @@ func TestMembersAnnounceTheirFeatures(t *testing.T) {
 				network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return c.noDatagrams } })
 				nodetest.ForgetFeatures(a)
 				err := nodetest.Part[*peer.Features](a).Greet(t.Context(), b.Self().ID)
-				assert.Equal(t, "is too old", errors.Is(err, peer.ErrTooOld), c.theirs == 0)
-				if c.theirs != 0 {
+				if c.theirs < peer.OurFeatures {
+					assert.WantError(t, "the greeting", err, peer.ErrTooOld)
+				} else {
 					assert.Must(t, err)
 				}
-				time.Sleep(2 * time.Second)
-				isRefused := slices.ContainsFunc(a.Problems(), func(p selkie.Problem) bool { return p.Kind == selkie.ProblemRefused })
-				assert.Equal(t, "has the problem", isRefused, c.theirs == 0)
 			})
 		})
 	}

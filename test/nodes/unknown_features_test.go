@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
-// A member whose features are unknown must not be taken for one of release 0.2.
+// A member whose features are unknown must not be taken for one that is too old.
 
 func TestFirstRequestKeepsItsDeadlineAfterAShortOutage(t *testing.T) {
 	t.Parallel()

@@ -100,7 +100,7 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 
 func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, TooOld: noneTooOld, Period: time.Second, Problems: problem.NewList(nil), Losses: func() []Loss { return nil }}}
+		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, Period: time.Second, Problems: problem.NewList(nil), Losses: func() []Loss { return nil }}}
 		const turn = 450 * time.Millisecond
 		for range 100 {
 			d.Run(false)
@@ -116,7 +116,7 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger := assert.NewLogger()
-		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, TooOld: noneTooOld, Period: time.Second, HasLeft: func(swim.Addr) bool { return false }, Problems: problem.NewList(logger), Losses: func() []Loss { return nil }}}
+		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, Period: time.Second, HasLeft: func(swim.Addr) bool { return false }, Problems: problem.NewList(logger), Losses: func() []Loss { return nil }}}
 		log := assert.BookOf(logger, slog.LevelInfo)
 		run := func(left bool) {
 			time.Sleep(d.cfg.Period)
@@ -162,5 +162,3 @@ func TestShorterPauseDoesNotHideTheLongestRecentOne(t *testing.T) {
 		assert.Equal(t, "the next longest follows", strings.Contains(text, "between 9s"), true)
 	})
 }
-
-func noneTooOld() []swim.ID { return nil }

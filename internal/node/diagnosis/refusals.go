@@ -114,6 +114,8 @@ func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember f
 			r.senders = append(r.senders, k.from)
 			if k.why >= identity.MismatchOf(tcplink.Unknown) {
 				kind = concern.OtherTransport
+			} else if k.why == identity.TooOld {
+				kind = concern.TooOld
 			}
 		}
 	}

@@ -166,6 +166,7 @@ const (
 	otherDefaultCluster // One side has the agent's default cluster name, and the other side the library's.
 	OtherKey
 	NoKey          // We require a key, and the sender has none.
+	TooOld         // The sender lacks a feature that we require.
 	otherTransport // The sender's tcplink.Kind is added to this value.
 )
 
@@ -183,6 +184,8 @@ func (c *Credentials) Describe(from string, why Mismatch, key sealed.KeyID) stri
 		return fmt.Sprintf("%s is of cluster %q, but this member uses %q (%s)", from, theirs, c.cluster, defaultClusters)
 	case why == OtherCluster:
 		return fmt.Sprintf("%s is of another cluster, but this member uses %q", from, c.cluster)
+	case why == TooOld:
+		return from + " runs a release that is too old for this member"
 	case why == NoKey:
 		return fmt.Sprintf("%s has no key, but this member uses %s", from, c.keys[0])
 	case why == OtherKey && len(c.keys) == 0:

@@ -9,16 +9,45 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Features greets other members, and finds out what their releases can do. Our feature bits are
+// A FeatureSet has one bit for each feature of a release. A bit never changes its meaning.
+type FeatureSet uint64
+
+const (
+	// requiredFeatures are the features without which a member is refused. Members of release 0.11
+	// test each of these bits before they use it.
+	requiredFeatures FeatureSet = 1<<14 - 1
+	// OurFeatures are the features of this release.
+	OurFeatures = requiredFeatures
+)
+
+func (s FeatureSet) isTooOld() bool { return s&requiredFeatures != requiredFeatures }
+
+// Append appends the announcement of a set.
+func (s FeatureSet) Append(b []byte) []byte { return binary.AppendUvarint(b, uint64(s)) }
+
+// readFeatures reads an announcement, and ignores what later releases append. A missing or
+// malformed announcement gives the empty set.
+func readFeatures(b []byte) FeatureSet {
+	bits, _ := binary.Uvarint(b)
+	return FeatureSet(bits)
+}
+
+// ErrTooOld is the error for a member that lacks a feature which this release requires.
+var ErrTooOld = errors.New("selkie: the member's release is too old")
+
+// Features greets other members, and refuses those whose releases are too old. Our feature bits are
 // appended to a ping, or to a link.KindWho over a stream, and the answer has the other side's.
+//
+// A member is greeted when it is first needed, so an idle cluster sends nothing for that. Features
+// belong to an identity: a process that is upgraded has a new identity, and is greeted again.
 type Features struct {
-	table    *feature.Table
+	table    *featureTable
+	refused  refusedAddresses
 	ours     atomic.Uint64
 	requests *Client
 }
@@ -26,65 +55,86 @@ type Features struct {
 // NewFeatures returns an empty table.
 func NewFeatures(r *Client) *Features {
 	f := &Features{requests: r}
-	f.SetOurs(feature.Ours)
-	f.table = feature.NewTable(f.ask)
+	f.SetOurs(OurFeatures)
+	f.table = newFeatureTable(f.ask)
 	return f
 }
 
-// ErrTooOld is the error for a member whose release we cannot work with.
-var ErrTooOld = errors.New("selkie: the member runs release 0.2")
-
 // Greet returns nil once a member has answered us, unless it is too old. A member is asked once.
 func (f *Features) Greet(ctx context.Context, id swim.ID) error {
-	theirs, err := f.table.Of(ctx, id)
-	if err == nil && theirs.IsTooOld() {
+	theirs, err := f.table.of(ctx, id)
+	if err != nil {
+		return err
+	}
+	if theirs.isTooOld() {
+		f.refused.add(id.Addr())
 		return ErrTooOld
 	}
-	return err
+	f.refused.remove(id.Addr())
+	return nil
 }
 
-// TooOld returns the active members that have turned out to be too old. The loop calls it.
-func (f *Features) TooOld() []swim.ID {
-	return slices.DeleteFunc(f.table.Lacking(), func(id swim.ID) bool { return !f.requests.loop.IsActive(id) })
+// Refuses reports whether to drop what a sender has sent, because the process at its address was
+// too old when it last answered. The two members then declare each other down, so that neither
+// relies on the other. A new identity at that address is greeted, in case it has been upgraded.
+func (f *Features) Refuses(sender swim.ID) bool {
+	if !f.refused.has(sender.Addr()) {
+		return false
+	}
+	f.greetInBackground(sender)
+	return true
+}
+
+// greetInBackground greets a refused or doubtful sender. It does nothing while an earlier greeting
+// of this kind waits for that address, so a flood causes no further work.
+func (f *Features) greetInBackground(id swim.ID) {
+	if !f.refused.beginCheck(id.Addr()) {
+		return
+	}
+	l := f.requests.loop
+	l.Go(func() {
+		defer f.refused.endCheck(id.Addr())
+		l.LogDropped(f.Greet(l.Context(), id))
+	})
 }
 
 // Prune forgets members that are no longer active, if the table has grown beyond the active ones.
-func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.Prune(active, isActive) }
+func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.prune(active, isActive) }
 
-// Upkeep forgets the features of members that are no longer active. The loop calls it now and then.
-func (f *Features) Upkeep(time.Time) {
-	f.Prune(f.requests.loop.Core().NumActive(), f.requests.loop.IsActive)
+// Upkeep forgets the features of members that are no longer active, and the refused addresses that
+// have fallen silent. The loop calls it now and then.
+func (f *Features) Upkeep(now time.Time) {
+	l := f.requests.loop
+	f.refused.expire(now)
+	f.Prune(l.Core().NumActive()+f.refused.count(), l.IsActive)
 }
 
 // NoteDeclaredDown resends pending feature requests under our new identity, because members do not
 // answer an identity that is down. It does not block.
-func (f *Features) NoteDeclaredDown() { f.table.AskAgain() }
+func (f *Features) NoteDeclaredDown() { f.table.askAgain() }
 
 // AppendOurs appends this node's encoded feature set to a request.
-func (f *Features) AppendOurs(b []byte) []byte { return f.Ours().Append(b) }
+func (f *Features) AppendOurs(b []byte) []byte { return FeatureSet(f.ours.Load()).Append(b) }
 
 // SetOurs replaces the features that we announce, so that a test can imitate another release.
-func (f *Features) SetOurs(ours feature.Set) { f.ours.Store(uint64(ours)) }
-
-// Ours returns the features that we announce.
-func (f *Features) Ours() feature.Set { return feature.Set(f.ours.Load()) }
+func (f *Features) SetOurs(ours FeatureSet) { f.ours.Store(uint64(ours)) }
 
 // ask asks a member for its features, in up to four datagrams. Only a process at its address can
 // answer, so success also shows that the address is real.
-func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
+func (f *Features) ask(ctx context.Context, to swim.ID) (FeatureSet, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r, sent := f.requests, 0
 	wait := r.trips.RetryAfter(to)
 	schedule := slices.Values([]time.Duration{wait, 2 * wait, 4 * wait, 8 * wait})
 	answer, err := r.Repeat(ctx, to, schedule, func(number uint64) error {
-		if err := r.MayAsk(to); err != nil {
+		if err := r.MayAsk(to); err != nil && !f.refused.has(to.Addr()) { // A refused sender is no member.
 			return err
 		}
-		r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.Ours().Append(nil)))
+		r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.AppendOurs(nil)))
 		sent++
 		if sent == 3 && r.HasSecondWay() { // two datagrams were not answered
-			question := f.Ours().Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
+			question := f.AppendOurs(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
 			r.loop.Go(func() { f.askByStream(ctx, to, question, number) })
 		}
 		return nil
@@ -95,7 +145,7 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 	case answer.From != to:
 		return 0, fmt.Errorf("%w: %v", ErrNotMember, to)
 	}
-	return feature.Read(answer.Body), nil
+	return readFeatures(answer.Body), nil
 }
 
 // askByStream requests the features over a stream, and delivers the answer to the pending request
@@ -121,8 +171,13 @@ func (f *Features) AppendAnswer(b []byte, from swim.ID, question []byte) []byte 
 	if len(question) == 0 {
 		return b
 	}
-	if f.requests.core.Reached(from) { // any other sender may be made up
-		f.table.Note(from, feature.Read(question))
+	theirs := readFeatures(question)
+	switch {
+	case !f.requests.core.Reached(from): // The sender may be made up.
+	case theirs.isTooOld():
+		f.greetInBackground(from) // Only the answer to a question of ours gets a member refused.
+	default:
+		f.table.note(from, theirs)
 	}
-	return f.Ours().Append(b)
+	return f.AppendOurs(b)
 }

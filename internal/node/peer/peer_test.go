@@ -9,7 +9,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
@@ -86,7 +85,7 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 		parttest.RunCalls(p.Loop, time.Millisecond)
 		sent := p.Messages()
 		assert.Equal(t, "questions", len(sent), 1)
-		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: append(sent[0].Body[:8], 5, 0xff)})
+		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: append(peer.OurFeatures.Append(sent[0].Body[:8]), 0xff)})
 		callers.Wait()
 	})
 }
@@ -107,7 +106,7 @@ func TestOpenQuestionForFeaturesStartsAgainAfterARejoin(t *testing.T) {
 		parttest.RunCalls(p.Loop, time.Millisecond)
 		sent := p.Messages()
 		assert.Equal(t, "questions", len(sent), 2)
-		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: feature.Ours.Append(sent[len(sent)-1].Body[:8])})
+		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: peer.OurFeatures.Append(sent[len(sent)-1].Body[:8])})
 		callers.Wait()
 	})
 }
