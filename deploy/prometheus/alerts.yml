@@ -60,8 +60,8 @@ groups:
     annotations:
       summary: '{{ $value }} members do not accept the key that {{ $labels.instance }} uses'
   - alert: SelkieRetiredKeyAccepted
-    # The first part compares the number of keys that members have not retired. A member that is too old to report its
-    # retired keys counts as having none. The last line finds a grace period that runs here, but has ended elsewhere.
+    # The first part compares the number of keys that members have not retired.
+    # The last line finds a grace period that runs here, but has ended elsewhere.
     expr: >-
       selkie_keys - (count without (key) (selkie_key_retired_seconds > time()) or 0 * selkie_keys)
       > on (job) group_left
@@ -74,7 +74,7 @@ groups:
       description: "Whoever has that key is still a member. 'selkie access' names the key."
   - alert: SelkieRevocationMissing
     # A member must have the digest of the latest list of each issuer, unless that is empty. Of two lists from the same
-    # second, the longer one is the later. A member that is too old to report its lists counts as having none.
+    # second, the longer one is the later.
     expr: >-
       (count without (issuer, digest) (selkie_revoked_certificates and on (job, issuer, digest)
       topk by (job, issuer) (1, selkie_revocation_list_issued_seconds + selkie_revoked_certificates / 1e6)
@@ -85,15 +85,14 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.instance }} lacks a revocation list that other members have, or is too old to say'
+      summary: '{{ $labels.instance }} lacks a revocation list that other members have'
       description: "A revocation or a change of CA is unfinished. 'selkie access' says which member to correct."
   - alert: SelkieCertificateExpires
     # A certificate is overdue in the last twentieth of its lifetime, so a short-lived one raises no alert while it is
-    # renewed in time. The last line is for members that do not have that metric yet.
+    # renewed in time.
     expr: >-
-      selkie_certificate_expiry_seconds - time() < 7 * 86400 and ignoring (kind)
-      (selkie_certificate_overdue
-      or ignoring (kind) selkie_problems{kind="certificate"}) > 0
+      selkie_certificate_expiry_seconds - time() < 7 * 86400
+      and selkie_certificate_overdue > 0
     for: 1m
     labels: {severity: critical}
     annotations:

@@ -94,9 +94,9 @@ tests:
   interval: 1m
   input_series:
   - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="overdue"}', values: 173400x30}
-  - {series: 'selkie_problems{job="selkie", instance="overdue", kind="certificate"}', values: 1x30}
+  - {series: 'selkie_certificate_overdue{job="selkie", instance="overdue"}', values: 1x30}
   - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="short"}', values: 86400x30}
-  - {series: 'selkie_problems{job="selkie", instance="short", kind="certificate"}', values: 0x30}
+  - {series: 'selkie_certificate_overdue{job="selkie", instance="short"}', values: 0x30}
   - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="refusing"}', values: 8640000x30}
   - {series: 'selkie_problems{job="selkie", instance="refusing", kind="certificate"}', values: 1x30}
   alert_rule_test:
@@ -263,11 +263,11 @@ tests:
     exp_alerts:
     - exp_labels: {job: selkie, instance: c, severity: warning}
       exp_annotations:
-        summary: c lacks a revocation list that other members have, or is too old to say
+        summary: c lacks a revocation list that other members have
         description: "A revocation or a change of CA is unfinished. 'selkie access' says which member to correct."
     - exp_labels: {job: selkie, instance: d, severity: warning}
       exp_annotations:
-        summary: d lacks a revocation list that other members have, or is too old to say
+        summary: d lacks a revocation list that other members have
         description: "A revocation or a change of CA is unfinished. 'selkie access' says which member to correct."
 
 - name: the alert of one service does not hide the outage of another
