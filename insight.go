@@ -76,9 +76,12 @@ func (i nodeInsight) EndpointsVersion() insight.EndpointsVersion {
 
 func (i nodeInsight) NextEndpoints() <-chan struct{} { return i.node.members.resolved.changed.Next() }
 
-func (i nodeInsight) Usable(service string) any {
+func (i nodeInsight) Usable(service string) (addrs []netip.AddrPort) {
 	members := i.node.members
-	return members.services.of(members.view()).usable(service)
+	for _, e := range members.services.of(members.view()).usable(service) {
+		addrs = append(addrs, e.Addr)
+	}
+	return addrs
 }
 
 func (i nodeInsight) Fence(service string) catalog.Fence {

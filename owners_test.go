@@ -345,7 +345,7 @@ func (c scanClaim) before(o scanClaim) int {
 	return cmp.Or(cmp.Compare(c.rank, o.rank), cmp.Compare(o.score, c.score))
 }
 
-// scanOwners defines the owners: it is what members of earlier versions compute.
+// scanOwners defines the owners: it is what the members of every release compute.
 func scanOwners(v *view, key string, count int) []Member {
 	if count < 1 {
 		return nil

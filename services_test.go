@@ -134,7 +134,7 @@ func TestOwnersFromReusedPagesAreThoseOfAFullScan(t *testing.T) {
 	}
 }
 
-// scanByName defines the owners of a service: it is what members of earlier versions compute.
+// scanByName defines the owners of a service: it is what the members of every release compute.
 func scanByName(v *view, members []*Member) *ownerIndex {
 	youngest := make(map[string]uint64) // the highest generation that is alive
 	for _, m := range members {

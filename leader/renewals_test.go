@@ -111,7 +111,7 @@ func TestALeaseFromBeforeAnUpgradeStopsWriting(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	inWorld(t, 4, abc, func(t *testing.T, w *world) {
-		w.horizon = 0 // The voters log each TTL as it is, as earlier releases do.
+		w.horizon = 0 // The voters log each TTL as it is.
 		w.open()
 		tenure := w.hold(w.named("d"))
 		w.horizon = realMachine.horizon

@@ -90,7 +90,7 @@ func TestRequestsAreBalancedAlthoughConnectionsAreKept(t *testing.T) {
 	transport, counts := transportTo(t, serve(t, echo)), make(map[string]int)
 	_, err := call(t.Context(), transport, http.MethodGet, "http://web/", nil)
 	assert.Must(t, err)
-	services := []selkie.Service{{Name: "web", Addr: nodetest.Usable(transport.Node, "web")[0].Addr}, {Name: "web", Addr: serve(t, echo)}}
+	services := []selkie.Service{{Name: "web", Addr: nodetest.Usable(transport.Node, "web")[0]}, {Name: "web", Addr: serve(t, echo)}}
 	assert.Must(t, transport.Node.SetServices(services))
 	for range 200 {
 		answer, err := call(t.Context(), transport, http.MethodGet, "http://web/", nil)

@@ -47,9 +47,9 @@
 //   - Come back: [Core.ChangeIdentity] and [Core.ReuseIdentity].
 //   - Tune and observe: [Core.Config], [Core.Configure], [Core.Stats], [Core.HandleDial] and [Core.AwaitRestarts].
 //
-// You can ignore the rest, which serves selkie's own node, memberlist module and simulator: Age, AnnounceOnce, Believe,
-// GossipTo, HandleStream, HandleUpdate, Hash, Held, Probing, Reached, Reading, SendState, Steer,
-// Sync, Unanswered and UseConnections.
+// You can ignore the rest, which serves selkie's own node, memberlist module and simulator:
+// Age, AnnounceOnce, Believe, GossipTo, HandleStream, HandleUpdate, Hash, Held, PreferredRelay,
+// Probing, Reached, Reading, SendState, Steer, Sync, Unanswered and UseConnections.
 //
 // # Departures from the paper
 //

@@ -20,7 +20,7 @@ const oldestRelease = 11
 // isTooOld reports whether an agent runs an unsupported release. Other programs may not know theirs.
 func isTooOld(self client.Self) bool {
 	var major, minor int
-	_, _ = fmt.Sscanf(self.Version, "v%d.%d", &major, &minor) // Both stay 0 for an untagged build before 0.8.
+	_, _ = fmt.Sscanf(self.Version, "v%d.%d", &major, &minor) // Both stay 0 if it names no release.
 	return self.Profile != "" && major == 0 && minor < oldestRelease
 }
 

@@ -60,8 +60,8 @@ func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange
 }
 
 // writeBatches writes all changes but the last. It leaves the rest to single writes if other writers
-// keep using the whole rate, or if a batch fails: a proxy may refuse
-// the route or the size. Any other cause fails the next single write too.
+// keep using the whole rate, or if a batch fails: a proxy may refuse the route or the size. Any
+// other cause fails the next single write too.
 func (w *importWriter) writeBatches(ctx context.Context) error {
 	progressAt := time.Now()
 	for w.written < len(w.changes)-1 && time.Since(progressAt) <= importPatience {

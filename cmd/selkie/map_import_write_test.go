@@ -30,10 +30,10 @@ func (s *subject) onBatch(serve func(w http.ResponseWriter, r *http.Request, age
 
 func TestImportFallsBackToSingleWrites(t *testing.T) {
 	for status, body := range map[int]string{
-		http.StatusBadRequest:      `{"error":"an older agent"}`,
-		http.StatusNotFound:        "an agent of release 0.2",
+		http.StatusBadRequest:      `{"error":"a filter"}`,
+		http.StatusNotFound:        "a proxy without the route",
 		http.StatusForbidden:       "a proxy that lists the routes",
-		http.StatusBadGateway:      "a proxy whose older agent has not read the body",
+		http.StatusBadGateway:      "a proxy whose agent has not read the body",
 		http.StatusTooManyRequests: `{"error":"others use the whole rate","applied":0}`,
 	} {
 		t.Run(http.StatusText(status), func(t *testing.T) {

@@ -55,8 +55,8 @@ func (a *app) watchMap(ctx context.Context, name string) error {
 	return nil
 }
 
-// batchesOrEntries returns the batches of a map. If the agent cannot vouch
-// for a snapshot, it calls fallingBack and returns the plain stream.
+// batchesOrEntries returns the batches of a map. If the agent cannot vouch for a snapshot, it calls
+// fallingBack and returns the plain stream.
 func batchesOrEntries(ctx context.Context, r *remote, name string, printed mapDigest, fallingBack func()) iter.Seq2[client.Batch, error] {
 	return func(yield func(client.Batch, error) bool) {
 		for batch, err := range splitBatches(ctx, r, name, printed) {

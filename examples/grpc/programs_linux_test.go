@@ -172,7 +172,7 @@ func caller(ctx context.Context, cfg selkie.Config) error {
 		for range node.Watch(ctx) {
 			r := record{Began: time.Now()}
 			for _, e := range nodetest.Usable(node, "web") {
-				r.Usable = append(r.Usable, e.Addr.Addr())
+				r.Usable = append(r.Usable, e.Addr())
 			}
 			printRecord(r)
 		}

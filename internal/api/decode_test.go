@@ -116,7 +116,7 @@ func TestKeyThatIsNotBase64IsSentToAFieldThatExists(t *testing.T) {
 var clearRequests = [][3]string{
 	{"batch", `{"entries":[{"Key":"a","value":"MQ=="}, {"key":"b","deleted":true}]}`, `{"entries":[{"key":"a","value":"MQ=="},{"key":"b","deleted":true}]}`},
 	{"access", `{"Refuses_Key":" none ","refuses_certificate":"PEM","members":3}`, `{"refuses_key":"none","refuses_certificate":"PEM","members":3}`},
-	// The commands of release 0.2 send these.
+	// Clients may send these.
 	{"write", `{"key":"a"}`, `{"key":"a"}`},
 	{"write", `{"key":"","value":"MQ=="}`, `{"key":"","value":"MQ=="}`},
 	{"write", `{"key":"a","deleted":true}`, `{"key":"a","deleted":true}`},
@@ -125,7 +125,7 @@ var clearRequests = [][3]string{
 	{"broadcast", `{"payload":null}`, `{"payload":null}`},
 	{"use", `{"id":"0a0b0c0d","force":false}`, `{"id":"0a0b0c0d","force":false}`},
 
-	// An agent of release 0.2 takes these. Package json writes them for empty bytes.
+	// Package json writes these for empty bytes.
 	{"write", `{"key":"a","value":null}`, `{"key":"a"}`},
 	{"broadcast", `{}`, `{"payload":null}`},
 	// It also takes an entry that was read, and marked as deleted.

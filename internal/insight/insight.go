@@ -38,9 +38,8 @@ type Node interface {
 	// NextEndpoints returns a channel that is closed when the node's pings may have changed its
 	// endpoints, which causes no event.
 	NextEndpoints() <-chan struct{}
-	// Usable returns the offers of a service that are usable by the member list alone, as a
-	// []selkie.Endpoint that must not be changed.
-	Usable(service string) any
+	// Usable returns the addresses of a service that are usable by the member list alone, sorted.
+	Usable(service string) []netip.AddrPort
 	// Fence returns the fence that the node applies to the offers of a service.
 	Fence(service string) catalog.Fence
 

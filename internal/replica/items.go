@@ -7,7 +7,7 @@ package replica
 //	metadata       and the want for it, see [Metadata]
 const (
 	itemEntry byte = iota + 16
-	_              // Release 0.2 used three more.
+	_              // Three numbers are not used.
 	_
 	_
 	itemLarge

@@ -74,7 +74,7 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		c.keys = []selkie.Key{selkie.NewKey()}
 	}
 	hasDisks, isMixed := r.IntN(4) > 0, r.IntN(6) == 0 && c.transport.hasUDP()
-	var noStreams, older []string
+	var noStreams []string
 	for i := range size {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
 		m := &host{name: hostName(i), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
@@ -89,8 +89,8 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		}
 		c.hosts = append(c.hosts, m)
 	}
-	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v, older %v",
-		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed, older)
+	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v",
+		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed)
 	c.leases = c.drawLeases(extras)
 	if !c.isSlow() && extras.IntN(2) == 0 {
 		c.forgetAfter = shortMemory

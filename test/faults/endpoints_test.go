@@ -37,7 +37,7 @@ func (c *cluster) checkAvoidance(p *process) *violation {
 		if !ok {
 			return nil
 		}
-		usable := addrsOf(nodetest.Usable(p.Node, name))
+		usable := nodetest.Usable(p.Node, name)
 		if p.witnessed == name && slices.ContainsFunc(endpoints, func(e selkie.Endpoint) bool { return e.Stale }) {
 			return violated("services", "%v resolves %s to %v, although only %v have answered", p, name, addrsOf(endpoints), usable)
 		}

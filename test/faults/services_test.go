@@ -98,7 +98,7 @@ func (c *cluster) checkServices() *violation {
 		}
 		slices.SortFunc(usable, netip.AddrPort.Compare)
 		for _, p := range c.running() {
-			if got := nodetest.Usable(p.Node, name); !slices.EqualFunc(got, usable, func(e selkie.Endpoint, at netip.AddrPort) bool { return e.Addr == at }) {
+			if got := nodetest.Usable(p.Node, name); !slices.Equal(got, usable) {
 				return violated("services", "%v has the endpoints %v of %s, want %v", p, got, name, usable)
 			}
 			if v := c.checkResolved(p, name, usable); v != nil {

@@ -195,7 +195,11 @@ func TestFrozenServerIsAvoidedBeforeItsVerdict(t *testing.T) {
 		for f.resolve().Len() == 4 {
 			time.Sleep(10 * time.Millisecond)
 		}
-		assert.Equal(f.t, "usable offers", hostsOf(nodetest.Usable(f.caller, "web")), "2 3 4 5")
+		var usable []string
+		for _, at := range nodetest.Usable(f.caller, "web") {
+			usable = append(usable, hostWord(at, false))
+		}
+		assert.Equal(f.t, "usable offers", usable, []string{"2", "3", "4", "5"})
 		assert.Equal(f.t, "endpoints", []string{hostsOf(f.resolve().All()), listedBy(f.t, api)}, []string{"2 3 4", "2 3 4"})
 	})
 }

@@ -63,7 +63,7 @@ func TestMemberFollowsItsSubnetToANewAddress(t *testing.T) {
 					m := nodetest.WantState(t, n, parttest.Addr(3), selkie.Alive)
 					assert.Equal(t, "the name", m.Name(), "mover")
 					endpoints := nodetest.Usable(n, nodetest.Web.Name)
-					if len(endpoints) != 1 || endpoints[0].Addr.Addr() != hostAt(3).Addr() {
+					if len(endpoints) != 1 || endpoints[0].Addr() != hostAt(3).Addr() {
 						t.Errorf("the endpoints are %v", endpoints)
 					}
 				}

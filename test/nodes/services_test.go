@@ -27,7 +27,7 @@ func wantEndpoints(t *testing.T, nodes []*selkie.Node, want string) {
 	for _, n := range nodes {
 		var got []string
 		for _, e := range nodetest.Usable(n, "web") {
-			got = append(got, e.Addr.String())
+			got = append(got, e.String())
 		}
 		assert.Equal(t, fmt.Sprint("endpoints at ", n.Self().Addr()), strings.Join(got, " "), want)
 	}
@@ -284,7 +284,7 @@ func TestEveryInstanceIsAnEndpointAndItsMemberOwnsKeysOnce(t *testing.T) {
 		n, other := r.Nodes[0], r.Nodes[1]
 		assert.Must(t, n.Offer(instance("old", 9, "")))
 		assert.Must(t, n.SetServices([]selkie.Service{instance("web", 83, ""), instance("web", 81, "full"), instance("db", 5, ""), instance("web", 82, "")}))
-		// Release 0.3 reads only selkie.service.NAME, so that has a healthy instance.
+		// The tag selkie.service.NAME has a healthy instance.
 		wantTags(t, n, "selkie.instance.web.2:0.0.0.0:83 selkie.instance.web.3:0.0.0.0:81 full selkie.service.db:0.0.0.0:5 selkie.service.web:0.0.0.0:82")
 		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{db 10.0.0.1:5  0 } {web 10.0.0.1:81 full 0 } {web 10.0.0.1:82  0 } {web 10.0.0.1:83  0 }]")
 		assert.Must(t, n.SetTags(maps.Collect(n.Self().Tags())))

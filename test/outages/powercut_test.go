@@ -124,7 +124,7 @@ func (r *room) followBoot(n *selkie.Node, dead int) (untilReady, served time.Dur
 	return untilReady, served
 }
 
-// knowsCluster uses only what release 0.5 has too.
+// knowsCluster uses only the public API.
 func knowsCluster(n *selkie.Node) bool {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()

@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// kindsByPhrase is how release 0.5 chose a remedy from the text of a problem. The first phrase that
-// is found counts.
+// kindsByPhrase says which remedy belongs to the text of a problem. The first phrase that is found
+// counts.
 var kindsByPhrase = []struct {
 	phrase string
 	kind   concern.Kind

@@ -15,7 +15,7 @@ var spiffeID = regexp.MustCompile(`^spiffe://[a-z0-9._-]+(/[A-Za-z0-9._-]+)*$`)
 
 // irregularity says how a certificate breaks the standard of the names by which it is admitted, or
 // returns "" if one of those names is in order. The result continues "has a certificate". Such a
-// certificate is not refused, because clusters depend on those that earlier releases have admitted.
+// certificate is not refused, because running clusters depend on such certificates.
 func irregularity(c *x509.Certificate, serverName string) string {
 	var found []string
 	for _, name := range c.DNSNames {

@@ -68,10 +68,8 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	quote := quoterFor(r)
-	// The snapshot stores names in their escaped display form.
-	forms := []string{member, quote(member)}
 	scene := s.scene(quote)
-	for _, form := range forms {
+	for _, form := range []string{member, quote(member)} { // The snapshot has the names as they are displayed.
 		if why, ok := scene.Why(form); ok {
 			Answer(w, why)
 			return

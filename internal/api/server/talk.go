@@ -107,8 +107,7 @@ func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 }
 
 // isDiagnostic reports whether a query is one of those that the commands send to examine a cluster.
-// Other questions of package inspect do not count, because an older member passes what it does not
-// know to its handler or its program, with whatever the caller has appended.
+// Other questions of package inspect do not count, because they carry bytes of the caller's choice.
 func isDiagnostic(payload []byte) bool {
 	return string(payload) == inspect.VersionQuestion || string(payload) == inspect.SurveyQuestion
 }

@@ -2,7 +2,7 @@
 // of the HTTP and gRPC clients. The tests bring the servers and the client, and the farm has the
 // nodes and the faults.
 //
-// The command everyday also builds this package in the trees of releases from 0.5 on, with their
+// The command everyday also builds this package in the tree of the latest release, with its
 // own packages nodetest and testhook.
 package farm
 

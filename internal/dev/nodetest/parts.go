@@ -2,15 +2,14 @@ package nodetest
 
 import (
 	"fmt"
+	"net/netip"
 	"reflect"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/insight"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -65,13 +64,11 @@ func Stall(n *selkie.Node, d time.Duration) {
 	Part[*loop.Loop](n).DoIfOpen(func() { time.Sleep(d) })
 }
 
-// Usable returns the offers of a service that are usable by the member list alone.
-func Usable(n *selkie.Node, service string) []selkie.Endpoint {
-	return slices.Clone(insight.Of(n).Usable(service).([]selkie.Endpoint))
-}
+// Usable returns the addresses of a service that are usable by the member list alone, sorted.
+func Usable(n *selkie.Node, service string) []netip.AddrPort { return insight.Of(n).Usable(service) }
 
 // AnnounceFeatures makes a node imitate a release that has other features.
-func AnnounceFeatures(t *testing.T, n *selkie.Node, ours feature.Set) {
+func AnnounceFeatures(t *testing.T, n *selkie.Node, ours peer.FeatureSet) {
 	t.Helper()
 	OnLoop(t, n, func() { Part[*peer.Features](n).SetOurs(ours) })
 }

@@ -31,7 +31,7 @@ const (
 	KindPacket                  // The message carries a packet of the protocol over a stream.
 	KindDone                    // The message ends a stream, or reports the outcome of a payload or question.
 	KindWho                     // The message asks which member is at an address. Its body is a number.
-	_                           // Release 0.2 sent requests without a deadline.
+	_                           // This number is not used.
 	KindAgain                   // The message asks for the outcome of the earlier question with its number.
 	KindEntries                 // The message carries items of the store over a stream.
 	KindCall                    // The message is all or part of a call of package rpc.

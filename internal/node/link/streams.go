@@ -206,7 +206,8 @@ func isPacket(message []byte) bool { return len(message) > 0 && Kind(message[0])
 // once over a new stream.
 func (s *Streams) askKept(ctx context.Context, to swim.ID, question Question, handle func(Message) error) error {
 	handle = answersOf(to, handle)
-	if len(question.Head) == 0 || isPacket(question.Head) || Kind(question.Head[0]) == KindEntries { // A probe has to test the port itself, and tags are fetched once.
+	// A probe has to test the port itself, and tags are fetched only once from a member.
+	if len(question.Head) == 0 || isPacket(question.Head) || Kind(question.Head[0]) == KindEntries {
 		return s.askAnew(ctx, to, swim.ID{}, question, handle)
 	}
 	if kept := s.kept.take(func(k keptStream) bool { return k.to == to && k.secrets == s.secrets.Load() }); kept != nil {

@@ -269,8 +269,11 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	timeout := t.timeoutFor(c.member)
 	ctx, cancel := context.WithTimeout(t.env.Context(), 2*timeout)
 	defer cancel()
-	if c.path == reach.Echo && t.features.Greet(ctx, c.member) != nil {
-		return
+	if c.path == reach.Echo {
+		err := t.features.Greet(ctx, c.member)
+		if err != nil {
+			return
+		}
 	}
 	arrived := make(chan peer.Reply, 1)
 	question := reach.Question{Token: r.Expect(c.member, arrived), Dial: r.Streams() != nil, Complains: trial.HasFailed}

@@ -66,7 +66,8 @@ func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, is
 	if isInZone {
 		kind = forRelayInZone
 	}
-	if c.cfg.Features.Greet(ctx, to) != nil { // The call may still pass through a third member.
+	err := c.cfg.Features.Greet(ctx, to)
+	if err != nil { // The call may still pass through a third member.
 		stalled()
 	}
 	return c.Call(rpc.WhenStalled(rpc.AsBulk(ctx, false), stalled), to, append([]byte{kind}, question...), 0)

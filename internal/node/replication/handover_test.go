@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net/netip"
@@ -84,9 +83,6 @@ func newStar(t *testing.T, functions ...replica.MergeFunc) *star {
 func letters(_ string, a, b []byte) []byte {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
-
-// greater is what release 0.3 does in place of a function.
-func greater(_ string, a, b []byte) []byte { return slices.MaxFunc([][]byte{a, b}, bytes.Compare) }
 
 func write(t *testing.T, m *Maps, name, value string) {
 	t.Helper()

@@ -3,7 +3,6 @@ package replication
 import (
 	"context"
 	"math"
-	"slices"
 	"sync"
 
 	"github.com/selkie-go/selkie/internal/replica"
@@ -12,11 +11,6 @@ import (
 
 // This file tracks which merged values are safe, that is, held by another member that will keep
 // them. That member needs the map's merge function, or it would keep only the latest write.
-
-// A functionList has the names of the maps whose merge functions a member has.
-type functionList []string
-
-func (l functionList) has(name string) bool { return slices.Contains(l, name) }
 
 // functionsOf returns a member's merge functions, and asks for them unless they are cached or its
 // flags say enough.

@@ -203,8 +203,8 @@ func (m *Maps) complete(ctx context.Context) {
 	}
 }
 
-// copyFrom gets all entries of a member, and returns its flags. Once we have the
-// maps, it leaves the exchange to a member that is still copying (rule W9).
+// copyFrom gets all entries of a member, and returns its flags. Once we have the maps, it leaves
+// the exchange to a member that is still copying (rule W9).
 func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error) {
 	flags, err = m.repair(ctx, id, m.IsComplete())
 	if errors.Is(err, errRefused) {

@@ -34,8 +34,8 @@ func (u *unmerged) current() string {
 }
 
 // Unmerged returns a problem description if we lack the merge function of a map, and our copy of it
-// is the only one. It does not wait: it begins the next check, and returns the
-// result of the last one.
+// is the only one. It does not wait: it begins the next check, and returns the result of the last
+// one.
 func (m *Maps) Unmerged() string {
 	u := &m.unmerged
 	isNeeded := m.Status().hasUnmerged && m.cfg.Joining.Standing().HasMembers() && m.cluster.Refusal() == nil
@@ -77,9 +77,9 @@ func (m *Maps) checkUnmerged(ctx context.Context) (harm string) {
 	return ""
 }
 
-// findFunction reports whether an active member has the function of a map, and whether enough members
-// have answered to tell. It asks a few more, beginning with a writer of the map, who usually is the
-// only one that has to be asked.
+// findFunction reports whether an active member has the function of a map, and whether enough
+// members have answered to tell. It asks a few more, beginning with a writer of the map, who
+// usually is the only one that has to be asked.
 func (m *Maps) findFunction(ctx context.Context, members Members, writer uint64, name string) (isFound, isCertain bool) {
 	var unknown []swim.ID
 	for _, id := range members.Active() {

@@ -120,7 +120,7 @@ func TestWhatWasNotTriedIsNotCalledFine(t *testing.T) {
 	e := healthy(t)
 	e.Keys, e.Disk = nil, nil
 	for i := range e.Answers {
-		e.Answers[i].Paths = nil // as from release 0.2
+		e.Answers[i].Paths = nil
 	}
 	var skipped []string
 	for _, f := range Examine(e) {
@@ -167,7 +167,7 @@ func TestPauseIsAWarningThatExplainsASlowDiskButNotUnreadiness(t *testing.T) {
 	assert.Equal(t, "the disk is excused", strings.Contains(disk(e)[0].Remedy, "paused"), true)
 }
 
-func TestSilentMemberIsCalledOlderOnlyIfItAnswersOurPing(t *testing.T) {
+func TestRemedyForASilentMemberDependsOnWhoReachesIt(t *testing.T) {
 	for name, test := range map[string]struct {
 		rtts []int64 // These are the pings of the first members. The others have not tried.
 		want concern.Kind

@@ -41,7 +41,7 @@ func (e *Evidence) isHandingOver(m selkie.Member) bool {
 // it alone.
 func warnings(e *Evidence) (found []Finding) {
 	if e.AreWarningsUnknown {
-		return []Finding{{Check: api.WarningSettings, Level: Skipped, Text: "the agent did not report on its settings, seeds and handlers; it may be too old"}}
+		return []Finding{{Check: api.WarningSettings, Level: Skipped, Text: "the agent did not report on its settings, seeds and handlers"}}
 	}
 	isAlone := !slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return m.State.Active() && !e.isSelf(m.Addr().String()) })
 	for _, w := range e.Warnings {

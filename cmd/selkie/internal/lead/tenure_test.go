@@ -342,7 +342,7 @@ func TestWaitEndsAtItsTimeLimitWithTheLatestReason(t *testing.T) {
 	}
 }
 
-// An agent of release 0.4 lets only 32 requests wait.
+// An agent lets only a limited number of requests wait.
 func TestContenderThatMayNotWaitStillGetsAFreeLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &scene{runs: time.Millisecond, agent: func(_ context.Context, at, wait time.Duration) (client.Grant, error) {

@@ -56,7 +56,7 @@ func TestManyClientsOfOneAgentAreAllServed(t *testing.T) {
 	withLeaseRigs(t, "abcd", threeVoters, func(t *testing.T, rigs []*leaseRig) {
 		a, d := rigs[0], rigs[3]
 		d.AwaitGrants(t)
-		const leases = 40 // Release 0.4 served 32 waiters, 16 renewals and 8 questions.
+		const leases = 40
 		var clients sync.WaitGroup
 		var taken atomic.Int32
 		for i := range leases {

@@ -58,7 +58,7 @@ func TestAFullRegistryReplacesOnlyExpiredInstances(t *testing.T) {
 		assert.Must(t, r.register(web(9000, ""), time.Hour))
 		clitest.WantError(t, "another", r.register(web(9001, ""), time.Hour), "256 instances already")
 		all := nodetest.Usable(b.node, "web")
-		assert.Equal(t, "count, first and last", []int{len(all), int(all[0].Addr.Port()), int(all[len(all)-1].Addr.Port())}, []int{maxInstances, 2, 9000})
+		assert.Equal(t, "count, first and last", []int{len(all), int(all[0].Port()), int(all[len(all)-1].Port())}, []int{maxInstances, 2, 9000})
 	})
 }
 

@@ -60,7 +60,7 @@ func TestTagsByHandNeverUndoAnOfferOrTheEndOfADrain(t *testing.T) {
 	_, err := tags.Configure(map[string]string{key: "10.0.0.1:80", drained: "by hand"})
 	clitest.WantError(t, "tags by hand", errors.Join(err, node.Drain("deploy"), node.Resume()), "")
 	_, err = tags.Change(map[string]string{key: "10.0.0.1:81"}, nil)
-	if e := nodetest.Usable(node, "web"); err != nil || len(e) != 1 || e[0].Addr.Port() != 81 {
+	if e := nodetest.Usable(node, "web"); err != nil || len(e) != 1 || e[0].Port() != 81 {
 		t.Errorf("a service by hand after a drain: %v, %v", e, err)
 	}
 	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:82")}), "")
