@@ -1,5 +1,5 @@
-// Package baseline extracts an earlier release from the git history, so that a benchmark can build
-// the same measuring code against it and against the working tree. It needs git and tar.
+// Package baseline extracts a release from the git history, so that a benchmark can build the
+// same measuring code against it and against the working tree. It needs git and tar.
 package baseline
 
 import (
@@ -7,29 +7,29 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 )
 
 // A Tree is a directory with the source of selkie.
 type Tree struct {
-	Name string // for people, such as "release 0.4.0"
+	Name string // for people, such as "release 0.11.0"
 	Dir  string
 }
 
-// Trees returns the chosen release, which it extracts below dir, and the working tree. An empty
-// choice means the latest release. The listed packages of the working tree replace those of the
+// Trees returns a git revision, which it extracts below dir, and the working tree. An empty
+// revision means the latest release. The listed packages of the working tree replace those of the
 // release.
-func Trees(ctx context.Context, dir, choice string, packages ...string) (release, current Tree, err error) {
+func Trees(ctx context.Context, dir, revision string, packages ...string) (release, current Tree, err error) {
 	top, err := Output(ctx, Command(ctx, ".", "git", "rev-parse", "--show-toplevel"))
 	if err != nil {
 		return release, current, err
 	}
-	list, err := os.ReadFile(filepath.Join(top, releasesFile))
-	if err != nil {
-		return release, current, err
-	}
-	revision, name, err := findRelease(string(list), choice)
-	if err != nil {
-		return release, current, err
+	name := revision
+	if revision == "" {
+		revision, name, err = latestRelease(top)
+		if err != nil {
+			return release, current, err
+		}
 	}
 	release, current = Tree{name, filepath.Join(dir, "release")}, Tree{"working tree", top}
 	err = extract(ctx, top, revision, release.Dir)
@@ -39,6 +39,24 @@ func Trees(ctx context.Context, dir, choice string, packages ...string) (release
 		}
 	}
 	return release, current, err
+}
+
+// releaseFile names the latest release. It is in another module, so it is read as text.
+const releaseFile = "test/heavy/releases/version.go"
+
+var releaseConstants = regexp.MustCompile(`\tlatestRevision += "([^"]+)".*\n\tlatestVersion += "([^"]+)"`)
+
+// latestRelease returns the git revision of the latest release, and the name to show for it.
+func latestRelease(repository string) (revision, name string, err error) {
+	text, err := os.ReadFile(filepath.Join(repository, releaseFile))
+	if err != nil {
+		return "", "", err
+	}
+	match := releaseConstants.FindStringSubmatch(string(text))
+	if match == nil {
+		return "", "", fmt.Errorf("%s names no release: choose a revision with -release", releaseFile)
+	}
+	return match[1], "release " + match[2], nil
 }
 
 // Build compiles a package of the tree into a binary. The verb is the go command's, such as "build"
@@ -57,7 +75,7 @@ func (t Tree) Build(ctx context.Context, path, binary string, verb ...string) er
 func extract(ctx context.Context, repository, revision, tree string) error {
 	commit, err := Output(ctx, Command(ctx, repository, "git", "rev-parse", "--verify", "--end-of-options", revision+"^{commit}"))
 	if err != nil {
-		return fmt.Errorf("%s is neither a release such as 0.3 nor a known revision (in a shallow clone, run git fetch --unshallow --tags): %w", revision, err)
+		return fmt.Errorf("%s is not a known revision (in a shallow clone, run git fetch --unshallow --tags): %w", revision, err)
 	}
 	archive := tree + ".tar"
 	_, err = Output(ctx, Command(ctx, repository, "git", "archive", "--prefix", filepath.Base(tree)+"/", "-o", archive, commit))

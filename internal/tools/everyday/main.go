@@ -48,7 +48,7 @@ var copied = []string{
 const probeTests = "^Test(EverydayConditions|OrdinaryCallers)$"
 
 func main() {
-	release := flag.String("release", "", "the release (0.4.0 or later) or git `revision` to compare with (default: the latest release)")
+	release := flag.String("release", "", "the git `revision` to compare with (default: the latest release)")
 	only := flag.String("only", "", "measure only the conditions that match this `regexp`, such as '^50 members, UDP' or 'callers'")
 	flag.Parse()
 	if flag.NArg() > 0 {

@@ -54,7 +54,7 @@ func main() {
 }
 
 func parseFlags() (opts options, err error) {
-	flag.StringVar(&opts.release, "release", "", "the release (0.2.0 or later) or git `revision` to compare with (default: the latest release)")
+	flag.StringVar(&opts.release, "release", "", "the git `revision` to compare with (default: the latest release)")
 	flag.IntVar(&opts.rounds, "rounds", 3, "how often each benchmark runs on each side")
 	names := flag.String("bench", benchmarkNames(false), "the `names` of the benchmarks to run, separated by commas, of "+benchmarkNames(true))
 	limit := flag.Duration("limit", 0, "how long a run waits for its cluster to converge (default: 1m for overload and thousand, otherwise 30s)")

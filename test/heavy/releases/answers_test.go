@@ -25,13 +25,7 @@ type tour struct {
 
 func answers(t *testing.T, v *Version) names {
 	r := &tour{t: t, routes: routes(t, v), visited: make(names), fields: make(names)}
-	flags := []string{"--tag", "zone=a"}
-	if r.routes["POST /api/v1/query"] {
-		flags = append(flags, "--on-query", "cat")
-	}
-	if r.routes["GET /api/v1/services"] {
-		flags = append(flags, "--service", "web=8080")
-	}
+	flags := []string{"--tag", "zone=a", "--on-query", "cat", "--service", "web=8080"}
 	c := NewCluster(t)
 	a, b := c.Add(v, flags...), c.Add(v, flags...)
 	r.agent = a
@@ -62,14 +56,10 @@ func answers(t *testing.T, v *Version) names {
 	r.call("POST /api/v1/forget", "", Object{"addr": b.Addr})
 	r.changeKey()
 	r.call("POST /api/v1/leave", "", nil)
-	if r.routes["POST /api/v1/leave/restart"] {
-		r.agent = c.Add(v)
-		r.call("POST /api/v1/leave/restart", "", nil)
-	}
-	if r.routes["GET /api/v1/leader"] {
-		r.agent = c.Add(v, "--may-vote")
-		r.lead()
-	}
+	r.agent = c.Add(v)
+	r.call("POST /api/v1/leave/restart", "", nil)
+	r.agent = c.Add(v, "--may-vote")
+	r.lead()
 	if missed := lost(r.routes, r.visited); v == Current && len(missed) > 0 {
 		t.Errorf("add these routes to the tour, so that they are guarded once they are released: %q", missed)
 	}
@@ -86,9 +76,8 @@ func (r *tour) talk(to *Agent) {
 	r.call("POST /api/v1/query", "", Object{"to": to.Addr, "payload": payload, "timeout_seconds": 30})
 	r.call("POST /api/v1/send", "", Object{"to": to.Addr, "payload": payload})
 	r.noteJSON("event message", awaitEvent(r.t, to, "message").JSON)
-	if r.call("POST /api/v1/broadcast", "", Object{"payload": payload}) {
-		r.noteJSON("event broadcast", awaitEvent(r.t, to, "broadcast").JSON)
-	}
+	r.call("POST /api/v1/broadcast", "", Object{"payload": payload})
+	r.noteJSON("event broadcast", awaitEvent(r.t, to, "broadcast").JSON)
 }
 
 func (r *tour) look(other *Agent) {
@@ -129,9 +118,7 @@ func (r *tour) lead() {
 
 func (r *tour) changeKey() {
 	key := base64.StdEncoding.EncodeToString([]byte("thirty-two bytes for a test only"))
-	if !r.call("POST /api/v1/keys/add", "", Object{"key": key}) {
-		return
-	}
+	r.call("POST /api/v1/keys/add", "", Object{"key": key})
 	var list struct {
 		Keys []struct {
 			ID      string
@@ -153,11 +140,11 @@ func (r *tour) changeKey() {
 
 var wildcards = strings.NewReplacer("{file}", "dom.js", "{map}", "tour", "{name}", "web", "{name...}", "job", "{$}", "")
 
-// call calls a route, which must succeed. It returns false if the version does not have the route.
-func (r *tour) call(route, query string, request Object) bool {
+// call calls a route, which must succeed. It does nothing if the version does not have the route.
+func (r *tour) call(route, query string, request Object) {
 	r.t.Helper()
 	if !r.routes[route] {
-		return false
+		return
 	}
 	r.visited[route] = true
 	method, path, _ := strings.Cut(route, " ")
@@ -165,7 +152,6 @@ func (r *tour) call(route, query string, request Object) bool {
 	assert.Must(r.t, r.agent.call(method, wildcards.Replace(path)+query, request, &answer))
 	parameter, _, _ := strings.Cut(query, "=")
 	r.noteJSON(route+parameter, answer)
-	return true
 }
 
 func (r *tour) noteJSON(origin string, text []byte) {

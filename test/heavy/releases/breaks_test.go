@@ -25,31 +25,27 @@ func lost(old, current names) (gone []string) {
 	return gone
 }
 
-// guard reads one aspect of each version, and compares each release with the working tree. The
-// breaks must be exactly the lines of testdata/breaks/RELEASE/ASPECT.txt, and none if there is no
-// such file. The versions are read at the same time, because each agent with leases waits 30
-// seconds before its first grant.
+// guard reads one aspect of the latest release and of the working tree, and compares them. The
+// breaks must be exactly those in testdata/breaks/ASPECT.txt, and none if there is no such file.
+// The versions are read at the same time, because each agent with leases waits 30 seconds before
+// its first grant.
 func guard[M ~map[string]V, V any](t *testing.T, aspect string, read func(*testing.T, *Version) M, compare func(old, current M) []string) {
 	t.Parallel()
-	var current M
-	var subtests sync.WaitGroup
-	defer subtests.Wait()
-	hasRead := make(chan struct{})
-	defer close(hasRead) // also after a failure
-	for _, release := range Releases {
-		subtests.Go(func() {
-			t.Run(release.Name, func(t *testing.T) {
-				old := read(t, release)
-				<-hasRead
-				if len(old) == 0 || len(current) == 0 {
-					t.Fatal("found nothing to compare")
-				}
-				t.Logf("comparing %d items", len(old))
-				wantBreaks(t, filepath.Join("testdata", "breaks", release.Name, aspect+".txt"), compare(old, current))
-			})
-		})
+	var old, current M
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		t.Run(Latest.Name, func(t *testing.T) { old = read(t, Latest) })
+	})
+	t.Run(Current.Name, func(t *testing.T) { current = read(t, Current) })
+	reading.Wait()
+	if t.Failed() {
+		return
 	}
-	current = read(t, Current)
+	if len(old) == 0 || len(current) == 0 {
+		t.Fatal("found nothing to compare")
+	}
+	t.Logf("comparing %d items", len(old))
+	wantBreaks(t, filepath.Join("testdata", "breaks", aspect+".txt"), compare(old, current))
 }
 
 // wantBreaks fails the test unless the breaks are exactly the lines of a file.

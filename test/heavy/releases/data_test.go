@@ -78,24 +78,23 @@ func TestKillOfAllAgents(t *testing.T) {
 }
 
 func TestOlderMemberIsHandedTheWritesOfOneThatLeaves(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		c := startCluster(t, release, Current)
-		older, current := c.Agents[0], c.Agents[1]
-		want := func(of *Agent, count int) {
-			t.Helper()
-			if entries, err := of.Map("m"); len(entries) != count {
-				t.Fatalf("%s has %d of %d entries: %v", of.Name, len(entries), count, err)
-			}
+	beginMixedTest(t)
+	c := startCluster(t, Latest, Current)
+	older, current := c.Agents[0], c.Agents[1]
+	want := func(of *Agent, count int) {
+		t.Helper()
+		if entries, err := of.Map("m"); len(entries) != count {
+			t.Fatalf("%s has %d of %d entries: %v", of.Name, len(entries), count, err)
 		}
-		Current.Run(t, "map", "set", "--admin", current.Admin(), "--sync", "m", "large", strings.Repeat("x", 64<<10))
-		want(older, 1)
-		for i := range 100 {
-			assert.Must(t, current.Post("/api/v1/maps/m", Object{"key": fmt.Sprint(i), "value": make([]byte, 30*i)}, nil))
-		}
-		current.Stop()
-		want(older, 101)
-		joiner := c.Add(Current, "--join", older.Addr)
-		Eventually(t, func() error { return joiner.Get("/readyz", nil) })
-		want(joiner, 101)
-	})
+	}
+	Current.Run(t, "map", "set", "--admin", current.Admin(), "--sync", "m", "large", strings.Repeat("x", 64<<10))
+	want(older, 1)
+	for i := range 100 {
+		assert.Must(t, current.Post("/api/v1/maps/m", Object{"key": fmt.Sprint(i), "value": make([]byte, 30*i)}, nil))
+	}
+	current.Stop()
+	want(older, 101)
+	joiner := c.Add(Current, "--join", older.Addr)
+	Eventually(t, func() error { return joiner.Get("/readyz", nil) })
+	want(joiner, 101)
 }

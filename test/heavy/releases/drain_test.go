@@ -36,25 +36,24 @@ func tlsFlags(t *testing.T) []string {
 }
 
 func TestServicesAndDrainSurviveAnUpgradeAndADowngrade(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		for name, flags := range map[string][]string{"udp": nil, "tls": tlsFlags(t)} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				replaceServers(t, release, append(flags, "--service", "web=8080"))
-			})
-		}
-	})
+	beginMixedTest(t)
+	for name, flags := range map[string][]string{"udp": nil, "tls": tlsFlags(t)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			replaceServers(t, append(flags, "--service", "web=8080"))
+		})
+	}
 }
 
 // replaceServers upgrades and then downgrades two agents that offer a service, of which one is
 // drained.
-func replaceServers(t *testing.T, release *Version, flags []string) {
+func replaceServers(t *testing.T, flags []string) {
 	const offer = "selkie.service.web:0.0.0.0:8080"
 	c := NewCluster(t)
-	serving, drained := c.Add(release, flags...), c.Add(release, flags...)
+	serving, drained := c.Add(Latest, flags...), c.Add(Latest, flags...)
 	c.Join()
 	assert.Must(t, drained.Post("/api/v1/drain", Object{"reason": "repair"}, nil))
-	for _, v := range []*Version{Current, release} {
+	for _, v := range []*Version{Current, Latest} {
 		for _, a := range c.Agents {
 			a.Replace(v)
 			c.AwaitAlive()

@@ -9,13 +9,12 @@ import (
 )
 
 func TestRequestsOfAnySizeCrossVersions(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		c := startCluster(t, release, Current)
-		for _, size := range []int{10, 2000, 60_000, 700_000} {
-			for i, from := range c.Agents {
-				s := step{id: fmt.Sprint(size), from: from, to: c.Agents[1-i], payload: strings.Repeat("x", size)}
-				assert.Must(t, s.talk())
-			}
+	beginMixedTest(t)
+	c := startCluster(t, Latest, Current)
+	for _, size := range []int{10, 2000, 60_000, 700_000} {
+		for i, from := range c.Agents {
+			s := step{id: fmt.Sprint(size), from: from, to: c.Agents[1-i], payload: strings.Repeat("x", size)}
+			assert.Must(t, s.talk())
 		}
-	})
+	}
 }

@@ -8,16 +8,12 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// withEachPeer runs a test with each release that can be in one cluster with the working tree.
-func withEachPeer(t *testing.T, test func(t *testing.T, release *Version)) {
+// beginMixedTest makes a test parallel and builds both versions, so that no build takes the CPU
+// from its agents.
+func beginMixedTest(t *testing.T) {
 	t.Parallel()
-	for _, release := range Releases {
-		t.Run(release.Name, func(t *testing.T) {
-			t.Parallel()
-			Current.prepare(t) // not while agents are running
-			test(t, release)
-		})
-	}
+	Latest.prepare(t)
+	Current.prepare(t)
 }
 
 func startCluster(t *testing.T, versions ...*Version) *Cluster {
@@ -31,30 +27,29 @@ func startCluster(t *testing.T, versions ...*Version) *Cluster {
 }
 
 func TestRollingUpgradeLosesNothing(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		c := startCluster(t, slices.Repeat([]*Version{release}, 5)...)
-		load := startLoad(t, c.Agents)
-		load.awaitPairs()
-		for _, a := range c.Agents {
-			load.use(without(c.Agents, a))
-			load.settle(c.Agents)
-			assert.Must(t, noProblem(a))
-			a.Stop()
-			c.AwaitState(a, "left")
-			load.awaitPairs() // it has to catch up on these writes
-			a.Start(Current)
-			c.AwaitAlive()
-			load.use(c.Agents)
-			load.awaitPairs()
-		}
-		load.stop()
+	beginMixedTest(t)
+	c := startCluster(t, slices.Repeat([]*Version{Latest}, 5)...)
+	load := startLoad(t, c.Agents)
+	load.awaitPairs()
+	for _, a := range c.Agents {
+		load.use(without(c.Agents, a))
 		load.settle(c.Agents)
-		for _, a := range c.Agents {
-			assert.Must(t, noProblem(a))
-			checkEvents(t, a)
-		}
-		t.Logf("%d steps of load", len(load.taken()))
-	})
+		assert.Must(t, noProblem(a))
+		a.Stop()
+		c.AwaitState(a, "left")
+		load.awaitPairs() // it has to catch up on these writes
+		a.Start(Current)
+		c.AwaitAlive()
+		load.use(c.Agents)
+		load.awaitPairs()
+	}
+	load.stop()
+	load.settle(c.Agents)
+	for _, a := range c.Agents {
+		assert.Must(t, noProblem(a))
+		checkEvents(t, a)
+	}
+	t.Logf("%d steps of load", len(load.taken()))
 }
 
 // checkEvents fails the test if an agent ever saw a member down, or one of its processes got a
@@ -81,33 +76,31 @@ func checkEvents(t *testing.T, a *Agent) {
 // In a rolling upgrade, the other members would make up for entries that the data directory has
 // lost.
 func TestLastMemberKeepsItsEntriesThroughAnUpgrade(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		c := startCluster(t, release, release)
-		load := startLoad(t, c.Agents)
-		load.awaitPairs()
-		load.stop()
-		load.settle(c.Agents)
-		c.Agents[1].Stop()
-		c.Agents[0].Replace(Current)
-		assert.Must(t, hasAll(c.Agents[0], load.taken()))
-	})
+	beginMixedTest(t)
+	c := startCluster(t, Latest, Latest)
+	load := startLoad(t, c.Agents)
+	load.awaitPairs()
+	load.stop()
+	load.settle(c.Agents)
+	c.Agents[1].Stop()
+	c.Agents[0].Replace(Current)
+	assert.Must(t, hasAll(c.Agents[0], load.taken()))
 }
 
 func TestMixedClusterNoticesLeavesAndKills(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		c := startCluster(t, Current, release, Current, release)
-		for i, v := range []*Version{Current, release} {
-			a := c.Agents[i]
-			a.Stop()
-			c.AwaitState(a, "left")
-			a.Start(v)
-			c.AwaitAlive()
-			a.Kill()
-			c.AwaitState(a, "down")
-			a.Start(v)
-			c.AwaitAlive()
-		}
-	})
+	beginMixedTest(t)
+	c := startCluster(t, Current, Latest, Current, Latest)
+	for i, v := range []*Version{Current, Latest} {
+		a := c.Agents[i]
+		a.Stop()
+		c.AwaitState(a, "left")
+		a.Start(v)
+		c.AwaitAlive()
+		a.Kill()
+		c.AwaitState(a, "down")
+		a.Start(v)
+		c.AwaitAlive()
+	}
 }
 
 func TestMissingReleaseIsExplained(t *testing.T) {

@@ -85,62 +85,60 @@ func awaitTags(t *testing.T, a, of *Agent, want string) {
 }
 
 func TestOlderMembersFollowADrainAndPassOffersOn(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		theirs, ours := buildOwners(t, release), buildOwners(t, Current)
-		const patient = "--longest-pause=5m"
-		c := NewCluster(t)
-		older, server := c.Add(release, patient), c.Add(Current, "--service", "web=8080")
-		c.Join()
-		const offer = "selkie.service.web:0.0.0.0:8080"
-		awaitTags(t, older, server, offer)
-		theirs.join(c, older)
-		ours.join(c, older)
-		before := agreedOwners(t, theirs, ours, 4)
+	beginMixedTest(t)
+	theirs, ours := buildOwners(t, Latest), buildOwners(t, Current)
+	const patient = "--longest-pause=5m"
+	c := NewCluster(t)
+	older, server := c.Add(Latest, patient), c.Add(Current, "--service", "web=8080")
+	c.Join()
+	const offer = "selkie.service.web:0.0.0.0:8080"
+	awaitTags(t, older, server, offer)
+	theirs.join(c, older)
+	ours.join(c, older)
+	before := agreedOwners(t, theirs, ours, 4)
 
-		Current.Run(t, "drain", "--admin", server.Admin(), "update")
-		awaitTags(t, older, server, "selkie.drained:update "+offer+" weight:0")
-		if slices.Contains(agreedOwners(t, theirs, ours, 3), server.Addr) {
-			t.Error("the drained member owns keys")
-		}
-		Current.Run(t, "resume", "--admin", server.Admin())
-		if !slices.Equal(agreedOwners(t, theirs, ours, 4), before) {
-			t.Error("the owners are not those from before the drain")
-		}
+	Current.Run(t, "drain", "--admin", server.Admin(), "update")
+	awaitTags(t, older, server, "selkie.drained:update "+offer+" weight:0")
+	if slices.Contains(agreedOwners(t, theirs, ours, 3), server.Addr) {
+		t.Error("the drained member owns keys")
+	}
+	Current.Run(t, "resume", "--admin", server.Admin())
+	if !slices.Equal(agreedOwners(t, theirs, ours, 4), before) {
+		t.Error("the owners are not those from before the drain")
+	}
 
-		// The server is paused, and the programs are gone, so only the older agent can tell a
-		// joiner of the offer.
-		theirs.kill()
-		ours.kill()
-		awaitTags(t, older, server, offer)
-		server.process.Signal(syscall.SIGSTOP)
-		joiner := c.Add(Current, "--join", older.Addr, patient)
-		awaitTags(t, joiner, server, offer)
-		if out := Current.Run(t, "services", "--admin", joiner.Admin(), "web"); !strings.Contains(out, c.ip+":8080") {
-			t.Errorf("the joiner lists %s", out)
-		}
-	})
+	// The server is paused, and the programs are gone, so only the older agent can tell a
+	// joiner of the offer.
+	theirs.kill()
+	ours.kill()
+	awaitTags(t, older, server, offer)
+	server.process.Signal(syscall.SIGSTOP)
+	joiner := c.Add(Current, "--join", older.Addr, patient)
+	awaitTags(t, joiner, server, offer)
+	if out := Current.Run(t, "services", "--admin", joiner.Admin(), "web"); !strings.Contains(out, c.ip+":8080") {
+		t.Errorf("the joiner lists %s", out)
+	}
 }
 
 func TestOlderMembersSeeOneHealthyInstanceAndReportNoProblem(t *testing.T) {
-	withEachPeer(t, func(t *testing.T, release *Version) {
-		c := NewCluster(t)
-		older, server := c.Add(release), c.Add(Current)
-		c.Join()
-		Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8081", "--failure=full")
-		Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8082")
-		awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8081 full selkie.service.web:0.0.0.0:8082")
-		var offers []struct{ Addr string }
-		assert.Must(t, older.Get("/api/v1/services/web", &offers))
-		assert.Equal(t, "endpoints", fmt.Sprint(offers), "[{"+c.ip+":8082}]")
+	beginMixedTest(t)
+	c := NewCluster(t)
+	older, server := c.Add(Latest), c.Add(Current)
+	c.Join()
+	Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8081", "--failure=full")
+	Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8082")
+	awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8081 full selkie.service.web:0.0.0.0:8082")
+	var offers []struct{ Addr string }
+	assert.Must(t, older.Get("/api/v1/services/web", &offers))
+	assert.Equal(t, "endpoints", fmt.Sprint(offers), "[{"+c.ip+":8082}]")
 
-		Current.Run(t, "drain", "--admin", server.Admin(), "--service=web")
-		awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8082 drained selkie.service.web:0.0.0.0:8081 drained")
-		assert.Must(t, older.Get("/api/v1/services/web", &offers))
-		assert.Equal(t, "endpoints during a drain", len(offers), 0)
+	Current.Run(t, "drain", "--admin", server.Admin(), "--service=web")
+	awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8082 drained selkie.service.web:0.0.0.0:8081 drained")
+	assert.Must(t, older.Get("/api/v1/services/web", &offers))
+	assert.Equal(t, "endpoints during a drain", len(offers), 0)
 
-		var stats Object
-		var problems []Object
-		assert.Must(t, errors.Join(older.Get("/api/v1/stats", &stats), older.Get("/api/v1/problems", &problems)))
-		assert.Equal(t, "malformed tags and problems", fmt.Sprint(stats["bad_services"], problems), "0 []")
-	})
+	var stats Object
+	var problems []Object
+	assert.Must(t, errors.Join(older.Get("/api/v1/stats", &stats), older.Get("/api/v1/problems", &problems)))
+	assert.Equal(t, "malformed tags and problems", fmt.Sprint(stats["bad_services"], problems), "0 []")
 }

@@ -33,7 +33,8 @@ func source(t *testing.T, v *Version) []*packages.Package {
 	if all, ok := loaded[v]; ok {
 		return all
 	}
-	workspace, _ := os.ReadFile(filepath.Join(dir, "go.work")) // Without one, each module is loaded alone.
+	workspace, err := os.ReadFile(filepath.Join(dir, "go.work"))
+	assert.Must(t, err)
 	var patterns []string
 	var all []*packages.Package
 	for _, m := range published {

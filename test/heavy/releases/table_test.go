@@ -27,10 +27,9 @@ func TestAgentsAnswerAsBeforeInEachSituation(t *testing.T) {
 	if _, err := exec.LookPath("dig"); err != nil {
 		t.Skip(err)
 	}
-	release := Releases[len(Releases)-1]
-	release.prepare(t)
+	Latest.prepare(t)
 	Current.prepare(t)
-	tables := observeAll(t, release, Current)
+	tables := observeAll(t, Latest, Current)
 	if t.Failed() {
 		return
 	}
@@ -46,7 +45,7 @@ func TestAgentsAnswerAsBeforeInEachSituation(t *testing.T) {
 	assert.Must(t, err)
 	intended, err := parseChanges(string(text))
 	assert.Must(t, err)
-	for _, complaint := range judge(tables[release], tables[Current], intended) {
+	for _, complaint := range judge(tables[Latest], tables[Current], intended) {
 		t.Error(complaint)
 	}
 }

@@ -1,6 +1,6 @@
-// Package releases runs real agents of the releases and of the working tree, for tests. Its own
-// tests check that the working tree breaks nothing that a release offered: see
-// docs/internals/releasing.md.
+// Package releases runs real agents of the latest release and of the working tree, for tests. Its
+// own tests check that the working tree breaks nothing that the release offered, unless there is an
+// upgrade step for it: see docs/internals/releasing.md.
 //
 // It needs Linux, and the history of the repository.
 package releases
@@ -19,10 +19,14 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// Releases has the release with which the working tree must be compatible, by its tag or commit.
-var Releases = []*Version{
-	{Name: "99780154"}, // 0.11.0
-}
+// These constants name the latest release. .ci/step and internal/tools/baseline read them as text.
+const (
+	latestRevision = "99780154" // Its tag or commit.
+	latestVersion  = "0.11.0"
+)
+
+// Latest is the release with which the working tree must be compatible.
+var Latest = &Version{Name: latestRevision}
 
 // Current is the working tree, with changes that are not committed.
 var Current = &Version{Name: "current"}
