@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,9 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
+
+// breaksDir has a file for each aspect with intended breaks.
+const breaksDir = "testdata/breaks"
 
 // names is a set of things that a version offers.
 type names map[string]bool
@@ -45,12 +49,12 @@ func guard[M ~map[string]V, V any](t *testing.T, aspect string, read func(*testi
 		t.Fatal("found nothing to compare")
 	}
 	t.Logf("comparing %d items", len(old))
-	wantBreaks(t, filepath.Join("testdata", "breaks", aspect+".txt"), compare(old, current))
+	wantBreaks(t, filepath.Join(breaksDir, aspect+".txt"), compare(old, current))
 }
 
-// wantBreaks fails the test unless the breaks are exactly the lines of a file.
+// wantBreaks fails the test unless the breaks are exactly those in a file.
 func wantBreaks(t *testing.T, file string, breaks []string) {
-	found, known := make(names), knownBreaks(t, file)
+	found, known := make(names), readBreaks(t, file).names()
 	for _, line := range breaks {
 		found[line] = true
 	}
@@ -62,16 +66,43 @@ func wantBreaks(t *testing.T, file string, breaks []string) {
 	}
 }
 
-func knownBreaks(t *testing.T, file string) names {
+func readBreaks(t *testing.T, file string) intentions {
 	text, err := os.ReadFile(file)
 	if !os.IsNotExist(err) {
 		assert.Must(t, err)
 	}
-	known := make(names)
-	for line := range strings.SplitSeq(string(text), "\n") {
-		if line != "" && !strings.HasPrefix(line, "#") {
-			known[line] = true
+	intended, err := parseBreaks(file, string(text))
+	assert.Must(t, err)
+	return intended
+}
+
+// parseBreaks reads lines of the form "BREAK | WORDS", between which there may be comments.
+func parseBreaks(file, text string) (intentions, error) {
+	const separator = " | "
+	intended := make(intentions)
+	for i, line := range strings.Split(text, "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		end := strings.LastIndex(line, separator) // A break may quote a union of types.
+		if end < 0 {
+			return nil, fmt.Errorf("%s:%d: the line does not end with %q and words of its upgrade step", file, i+1, separator)
+		}
+		intended[line[:end]] = line[end+len(separator):]
+	}
+	return intended, nil
+}
+
+func TestBreakIsListedWithWordsOfItsStep(t *testing.T) {
+	intended, err := parseBreaks("api.txt", "# A comment.\n\nOld: removed | `Old`\nT: was int | uint | the type `T`\n")
+	assert.Must(t, err)
+	assert.Equal(t, "breaks", intended, intentions{"Old: removed": "`Old`", "T: was int | uint": "the type `T`"})
+
+	for _, line := range []string{"Old: removed", "Old: removed | "} {
+		_, err := parseBreaks("api.txt", "# A comment.\n"+line)
+		if err == nil || !strings.Contains(err.Error(), "api.txt:2:") {
+			t.Errorf("%q: got %v, want an error for line 2", line, err)
 		}
 	}
-	return known
 }

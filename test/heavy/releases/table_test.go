@@ -41,11 +41,7 @@ func TestAgentsAnswerAsBeforeInEachSituation(t *testing.T) {
 		assert.Must(t, os.WriteFile(*tableFile, []byte(tables[Current].String()), 0o600))
 	}
 
-	text, err := os.ReadFile(changesFile)
-	assert.Must(t, err)
-	intended, err := parseChanges(string(text))
-	assert.Must(t, err)
-	for _, complaint := range judge(tables[Latest], tables[Current], intended) {
+	for _, complaint := range judge(tables[Latest], tables[Current], readChanges(t).names()) {
 		t.Error(complaint)
 	}
 }
@@ -116,21 +112,35 @@ func judge(old, current table, intended names) (complaints []string) {
 	return complaints
 }
 
-// parseChanges reads paragraphs of changed answers. Each must begin with its reason, as a comment.
-func parseChanges(text string) (names, error) {
-	changes := make(names)
-	hasReason := false
+func readChanges(t *testing.T) intentions {
+	text, err := os.ReadFile(changesFile)
+	assert.Must(t, err)
+	intended, err := parseChanges(string(text))
+	assert.Must(t, err)
+	return intended
+}
+
+// parseChanges reads paragraphs of changed answers. Each must begin with its reason, as a comment,
+// and a line of the form "step: WORDS".
+func parseChanges(text string) (intentions, error) {
+	changes := make(intentions)
+	hasReason, step := false, ""
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
+		words, isStep := strings.CutPrefix(line, "step:")
 		switch {
 		case line == "":
-			hasReason = false
+			hasReason, step = false, ""
 		case strings.HasPrefix(line, "#"):
 			hasReason = true
-		case hasReason:
-			changes[line] = true
-		default:
+		case !hasReason:
 			return nil, fmt.Errorf("%s:%d: the paragraph does not begin with a reason", changesFile, i+1)
+		case isStep:
+			step = strings.TrimSpace(words)
+		case step == "":
+			return nil, fmt.Errorf("%s:%d: the paragraph names no upgrade step", changesFile, i+1)
+		default:
+			changes[line] = step
 		}
 	}
 	return changes, nil
@@ -139,17 +149,27 @@ func parseChanges(text string) (names, error) {
 func TestOnlyListedChangesOfAnswersPass(t *testing.T) {
 	old := table{"same": "200", "listed": "503", "unlisted": "200"}
 	current := table{"same": "200", "listed": "200", "unlisted": "503"}
-	intended, err := parseChanges("# A reason.\nlisted: 503 => 200\nsame: 200 => 404\n")
+	intended, err := parseChanges("# A reason.\nstep: Wait longer\nlisted: 503 => 200\nsame: 200 => 404\n")
 	assert.Must(t, err)
-	assert.Equal(t, "complaints", judge(old, current, intended), []string{
+	assert.Equal(t, "the step", intended["listed: 503 => 200"], "Wait longer")
+	assert.Equal(t, "complaints", judge(old, current, intended.names()), []string{
 		"changed answer: unlisted: 200 => 503",
 		changesFile + " has an unused line: same: 200 => 404",
 	})
 }
 
-func TestChangedAnswerNeedsAReason(t *testing.T) {
-	_, err := parseChanges("# A reason for nothing.\n\nrow: 200 => 503\n")
-	if err == nil || !strings.Contains(err.Error(), ":3:") {
-		t.Errorf("got %v, want an error for line 3", err)
+func TestChangedAnswerNeedsAReasonAndAStep(t *testing.T) {
+	const row = "row: 200 => 503\n"
+	for text, want := range map[string]string{
+		"# A reason for nothing.\n\n" + row:        ":3: the paragraph does not begin with a reason",
+		"step: Wait\n" + row:                       ":1: the paragraph does not begin with a reason",
+		"# A reason.\n" + row:                      ":2: the paragraph names no upgrade step",
+		"# A reason.\nstep:\n" + row:               ":3: the paragraph names no upgrade step",
+		"# One.\nstep: Wait\n\n# Another.\n" + row: ":5: the paragraph names no upgrade step",
+	} {
+		_, err := parseChanges(text)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
 	}
 }
