@@ -42,6 +42,7 @@ func TestReleasedExportsAreImportedWhole(t *testing.T) {
 			{release: "10905273", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "14a4973b", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "70f9b73d", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
+			{release: "99780154", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 		} {
 			for _, format := range sample.formats {
 				name := sample.release + "-" + format

@@ -24,7 +24,7 @@ import (
 
 // The releases that have states in testdata/releases.
 var (
-	releasesWithCopies   = []string{"10905273", "14a4973b", "70f9b73d"} // Their states have lacks_maps and has_journal.
+	releasesWithCopies   = []string{"10905273", "14a4973b", "70f9b73d", "99780154"} // Their states have lacks_maps and has_journal.
 	releasesWithLabels   = append([]string{"5addad0a", "f488dd33"}, releasesWithCopies...)
 	releasesWithDrops    = append([]string{"78efd21d"}, releasesWithLabels...) // their states name the keys that were dropped
 	releasesWithLeft     = append([]string{"0f4ac4ff"}, releasesWithDrops...)  // their states say whether the member has left

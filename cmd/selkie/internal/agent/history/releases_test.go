@@ -24,6 +24,7 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"10905273": "2027-01-03",
 		"14a4973b": "2027-01-03",
 		"70f9b73d": "2027-01-04",
+		"99780154": "2027-01-06",
 	} {
 		soonAfter := clitest.ParseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, clitest.ReleasedFile(t, release, "history"), soonAfter) })

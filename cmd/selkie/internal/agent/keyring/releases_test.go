@@ -47,6 +47,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"70f9b73d", "keys-dropped", "0826f422 75612e38", "0826f422 75612e38", [2]string{"2027-01-03", "2027-01-04"}},
 		{"70f9b73d", "keys-none", "none 75612e38", "none 75612e38", [2]string{"2027-01-04", "2027-01-05"}},
 		{"70f9b73d", "keys-none-retired", "75612e38 none", "75612e38", [2]string{"2027-01-04", "2027-01-05"}},
+		{"99780154", "keys", "03a2ed80 0c0d6d9f 5fc4f98b", "03a2ed80 0c0d6d9f", [2]string{"2027-01-06", "2027-01-07"}},
+		{"99780154", "keys-dropped", "03a2ed80 0c0d6d9f", "03a2ed80 0c0d6d9f", [2]string{"2027-01-05", "2027-01-06"}},
+		{"99780154", "keys-none", "none 0c0d6d9f", "none 0c0d6d9f", [2]string{"2027-01-06", "2027-01-07"}},
+		{"99780154", "keys-none-retired", "0c0d6d9f none", "0c0d6d9f", [2]string{"2027-01-06", "2027-01-07"}},
 	} {
 		text := clitest.ReleasedFile(t, sample.release, sample.name)
 		f, err := ReadFile(clitest.PrivateFile(t, "keys", text), false)
@@ -97,6 +101,10 @@ var releasedDrops = map[string]struct {
 	"70f9b73d": {
 		kept:    []string{"0826f422", "75612e38"},
 		dropped: map[string]string{"60d7052f": "2027-01-03 15:31:26", "50dd38cc": "2027-01-03 15:31:24"},
+	},
+	"99780154": {
+		kept:    []string{"03a2ed80", "0c0d6d9f"},
+		dropped: map[string]string{"5fc4f98b": "2027-01-05 09:53:28", "4a2b725e": "2027-01-05 09:53:26"},
 	},
 }
 

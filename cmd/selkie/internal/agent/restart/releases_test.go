@@ -26,6 +26,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "10905273", soonAfter: "2027-01-02 13:50:00", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "14a4973b", soonAfter: "2027-01-02 23:47:13", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "70f9b73d", soonAfter: "2027-01-03 15:31:32", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "99780154", soonAfter: "2027-01-05 09:53:35", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := clitest.ReleasedFile(t, sample.release, "restart")
@@ -77,6 +78,11 @@ func TestReleasedRestartFileHasItsLease(t *testing.T) {
 			release: "70f9b73d", soonAfter: "2027-01-03 15:31:32",
 			holder: "ann:25971:zbbmwyxiw7 secret=TDR3KE24Q26XID5BQIXE",
 			token:  1798990283016507, expires: "2027-01-03 15:31:35.215242346",
+		},
+		{
+			release: "99780154", soonAfter: "2027-01-05 09:53:35",
+			holder: "ann:13939:ccqfcvcsa5 secret=LKUZZQWHLJAG5POEAWA5",
+			token:  1799142805534938, expires: "2027-01-05 09:53:38.220431337",
 		},
 	} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "restart", clitest.ReleasedFile(t, sample.release, "restart")))
