@@ -90,14 +90,6 @@ linters:
       # with a value that every path replaces, is there to be read.
       - path: _test\.go
         linters: [gocritic, unparam, wastedassign]
-      # These tests check that deprecated names keep working.
-      - path: nodes/deprecated_test\.go
-        linters: [staticcheck]
-        text: SA1019
-      # Tests look at the offers before the rules of Resolve apply.
-      - path: _test\.go|^internal/(dev|tools)/|^test/
-        linters: [staticcheck]
-        text: 'SA1019: .*Endpoints is deprecated'
       # These errors begin with the name of a field of Config.
       - path: ^internal/node/discovery/(finder|seeds)\.go
         linters: [staticcheck]
@@ -141,12 +133,12 @@ linters:
       # to look. What it fails to send is lost like any packet.
       - path: ^(swim|sim|examples)/
         linters: [errcheck]
-        source: n\.(handle|call)\(|store\.Exchange\(|\.send(Nack|Records)?\(|HandleData\(|HandleTimer\(|transmit\(|reply\(|Announce\(|\.apply\(
+        source: n\.(handle|call)\(|\.send(Nack|Records)?\(|HandleData\(|HandleTimer\(|transmit\(|Announce\(|\.apply\(
       # The error of Open is always a Fault; looking for one inside
       # would cost time for each refused packet of a flood.
-      - path: ^(envelope|sim/sealing)\.go
+      - path: ^sim/sealing\.go
         linters: [errorlint]
-        source: err\.\((frame|sealed)\.Fault\)
+        source: err\.\(sealed\.Fault\)
       # The command and its examples are the callers who choose: their standard
       # output is the terminal.
       - path: ^(cmd|lab|examples|internal/tools/overlay)/
