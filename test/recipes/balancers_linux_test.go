@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -216,16 +215,9 @@ func TestBalancersStopUsingAServerBehindADeadLink(t *testing.T) {
 	tr.wantNoFailure()
 }
 
-// If SELKIE_BASELINE names the binary of an earlier release, the servers run that.
 func TestBalancersLeaveSixOfEightServersThatLosePower(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 8)
-	if baseline := os.Getenv("SELKIE_BASELINE"); baseline != "" {
-		for _, m := range s.machines {
-			assert.Must(t, os.Remove(m.outside("/usr/bin/selkie")))
-			m.install(baseline, "/usr/bin/selkie")
-		}
-	}
 	backends := s.startBackends(s.machines)
 	proxy := s.startHAProxy(s.balancer)
 	began := time.Now()

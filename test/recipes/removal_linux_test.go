@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"slices"
 	"syscall"
 	"testing"
@@ -55,19 +54,10 @@ func BenchmarkRemovalOfAFrozenMember(b *testing.B) {
 	measured.Report(b)
 }
 
-// If SELKIE_BASELINE names the binary of another release, that is measured in turn.
 func BenchmarkRemovalOfThreeMachinesWithoutPower(b *testing.B) {
 	measured := make(agenttest.Samples)
 	for b.Loop() {
 		measured.Add("s", timePowerLoss(newIdleSite(b, 4)).Seconds())
-		if baseline := os.Getenv("SELKIE_BASELINE"); baseline != "" {
-			s := newIdleSite(b, 4)
-			for _, m := range append(s.machines, s.balancer) {
-				assert.Must(b, os.Remove(m.outside("/usr/bin/selkie")))
-				m.install(baseline, "/usr/bin/selkie")
-			}
-			measured.Add("baseline-s", timePowerLoss(s).Seconds())
-		}
 	}
 	measured.Report(b)
 }

@@ -21,11 +21,8 @@ import (
 // BenchmarkWatcherMemory reports the peak of an agent's resident memory beside a map of 6 MB, for
 // docs/sizing.md. It measures each of the selkieVariants once, so run it with -benchtime 1x.
 func BenchmarkWatcherMemory(b *testing.B) {
+	counts := []int{16, 64, 240}
 	for _, variant := range selkieVariants(b) {
-		counts := []int{16, 64}
-		if variant.name != "baseline" { // Releases up to 0.8 refuse more.
-			counts = append(counts, 240)
-		}
 		b.Run(variant.name+"/reading", func(b *testing.B) {
 			measureReadingWatchers(startWatchedAgent(b, variant), counts)
 		})

@@ -23,8 +23,7 @@ func (c *cluster) measureOccasionalUse() {
 }
 
 // measureCopy returns how long a new member takes to copy the maps of a cluster of its own, for the
-// column of some size. Its two members share the writes, as release 0.5 requires. The short test
-// copies a tenth.
+// column of some size. Its two members share the writes. The short test copies a tenth.
 func measureCopy(t *testing.T, n network, column int) figure {
 	c := startCluster(t, n, 2)
 	count := 1000

@@ -7,7 +7,7 @@ import (
 )
 
 // measureKill runs each member as a process, and kills the last one. It measures the milliseconds
-// until all others see that it is gone, if the library can tell, and until all hold it down.
+// until all others see that it is gone, and until all hold it down.
 func measureKill(cfg config) (result, error) {
 	events := make(chan event, 1024)
 	processes, victim, err := startProcesses(cfg, events)
@@ -49,11 +49,7 @@ func measureKill(cfg config) (result, error) {
 			}
 		}
 	}
-	measured := result{"down": down.longest(survivors, cfg.limit)}
-	if hasGone() {
-		measured["gone"] = gone.longest(survivors, cfg.limit)
-	}
-	return measured, nil
+	return result{"gone": gone.longest(survivors, cfg.limit), "down": down.longest(survivors, cfg.limit)}, nil
 }
 
 var errExited = errors.New("a member process exited unexpectedly")

@@ -2,7 +2,7 @@
 //
 // The command headline builds it against the working tree and against a release, so that both run
 // the same measuring code. It may therefore import only the standard library and the public API of
-// release 0.2.
+// the latest release.
 //
 // Usage:
 //

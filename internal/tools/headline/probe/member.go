@@ -29,19 +29,6 @@ const (
 	eventExited  = "exited"  // The output of the process has ended. The parent adds this event.
 )
 
-// goneReporter is the method that selkie.Member has since release 0.3.
-type goneReporter interface{ Gone() bool }
-
-func hasGone() bool {
-	_, ok := any(selkie.Member{}).(goneReporter)
-	return ok
-}
-
-func isGone(m selkie.Member) bool {
-	reporter, ok := any(m).(goneReporter)
-	return ok && reporter.Gone()
-}
-
 // startMember starts a process that calls runMember, and forwards its events.
 func startMember(cfg config, index int, events chan<- event) (*exec.Cmd, error) {
 	self, err := os.Executable()
@@ -97,7 +84,7 @@ func runMember(cfg config) error {
 			emit(eventReady, node.Self())
 		case e.Kind == selkie.EventDown:
 			emit(eventDown, e.Member)
-		case e.Kind == selkie.EventSuspect && isGone(e.Member):
+		case e.Kind == selkie.EventSuspect && e.Member.Gone():
 			emit(eventGone, e.Member)
 		}
 	}

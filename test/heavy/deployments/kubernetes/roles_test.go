@@ -98,7 +98,7 @@ func TestJobNeedsOnlyTheAppToken(t *testing.T) {
 	})
 }
 
-// Until release 0.8, the manual had neither the Secret selkie-app nor a second patch.
+// Without lead-app-token.yaml, lead.yaml gives the job the admin token.
 func TestJobWithoutTheAppSecretRunsAndHasNoKey(t *testing.T) {
 	forEach(t, []workload{statefulSet, tlsSet}, func(t *testing.T, n *namespace) {
 		n.Follow(addVolume)

@@ -96,29 +96,3 @@ assert socket.inet_ntoa(arp.recv(64)[28:32]) == "10.0.0.100"'`)
 	c.want("report-vip", "User", "report")
 	c.run("systemctl stop report-vip")
 }
-
-// Until release 0.8, the manual ran jobs as the agent's user, through the socket.
-func TestJobOfTheAgentsUserRunsAfterAnUpgrade(t *testing.T) {
-	c := newContainer(t)
-	c.installPackage("old")
-	c.configure(c.run(voterOfHost))
-	c.write("/usr/local/bin/report-scheduler", "0755", recipe.Job("cat >>/var/tmp/runs"))
-	c.write("/etc/systemd/system/report.service", "0644", `[Unit]
-After=selkie.service
-
-[Service]
-User=selkie
-Environment=PLACE=web-1
-ExecStart=/usr/bin/selkie lead report -- /usr/local/bin/report-scheduler
-Restart=always
-KillMode=mixed`)
-	c.run(`selkie keygen /etc/selkie/key
-		sed -i '/^join/d' /etc/selkie/agent.toml
-		install -o selkie /dev/null /var/tmp/runs
-		systemctl start selkie report`)
-	recipe.AwaitRuns(t, 1, c.lines)
-
-	c.installPackage("new")
-	c.run("getent group selkie-app; systemctl restart selkie report")
-	recipe.AwaitRuns(t, 2, c.lines)
-}

@@ -13,7 +13,7 @@ var (
 	startCommands = recipe.Section{Page: "docs/agent/install.md", Heading: "systemd"}.Block(2)
 )
 
-// installPackage installs 0.4.deb, old.deb or new.deb, and keeps an edited configuration file. The
+// installPackage installs old.deb or new.deb, and keeps an edited configuration file. The
 // container has useradd, but no record of its package.
 func (c container) installPackage(name string) {
 	c.t.Helper()
@@ -62,33 +62,38 @@ func (c container) wantKeyAndData() {
 		systemctl stop selkie-peer`)
 }
 
-// The package "old" is the latest release. Only the unit of 0.4 overrides key-file and data-dir, so
-// the cases in which those were never in use begin with that release.
+// The package "old" is the latest release. Settings that name another key and another data
+// directory must not cut a member off from those that it has been using.
 func TestUpgradeAndRollbackKeepTheKeyAndTheData(t *testing.T) {
-	const ignored = "key-file = '/etc/selkie/unused.key'\ndata-dir = '/var/lib/selkie/unused'"
+	const (
+		ignored     = "key-file = '/etc/selkie/unused.key'\ndata-dir = '/var/lib/selkie/unused'"
+		copyTheUnit = `sed '/^ExecStart=/s|--packaged|--key-file ${CREDENTIALS_DIRECTORY}/key --data-dir %S/selkie|' \
+			/usr/lib/systemd/system/selkie.service >/etc/systemd/system/selkie.service`
+	)
 	for _, v := range []struct {
-		name, from, settings, change string
-		warnings                     []string
+		name, settings, change string
+		warnings               []string
 	}{
-		{name: "sample", from: "old", settings: "key-file = '/etc/selkie/key'"},
-		{name: "sample of 0.4", from: "0.4", settings: "key-file = '/etc/selkie/key'"},
-		{name: "ignored settings", from: "0.4", settings: ignored, warnings: []string{
+		{name: "sample", settings: "key-file = '/etc/selkie/key'"},
+		{name: "ignored settings", settings: ignored, warnings: []string{
 			"key-file has no effect, because the service uses /etc/selkie/key", "data-dir has no effect, because the service uses /var/lib/selkie",
 		}},
-		{name: "copy of the old unit", from: "0.4", settings: ignored, change: "cp /usr/lib/systemd/system/selkie.service /etc/systemd/system", warnings: []string{
+		{name: "copy of the unit with flags", settings: ignored, change: copyTheUnit, warnings: []string{
 			"key-file has no effect, because it is overridden by --key-file", "data-dir has no effect, because it is overridden by --data-dir",
 		}},
 	} {
 		t.Run(v.name, func(t *testing.T) {
 			c := newContainer(t)
-			c.installPackage(v.from)
-			c.configure(v.settings + "\n" + c.run(voterOfHost))
+			c.installPackage("old")
+			c.configure(c.run(voterOfHost))
 			c.write("/etc/systemd/system/selkie.service.d/override.conf", "0644", "[Service]\nEnvironment=SELKIE_NAME=%H")
 			c.run(v.change + `
 				selkie keygen /etc/selkie/key; cp /etc/selkie/key /var/tmp/key
 				selkie keygen /etc/selkie/unused.key; chown selkie /etc/selkie/unused.key
 				systemctl daemon-reload; systemctl enable --now selkie
 				selkie map set settings rate 200`)
+			c.configure(v.settings) // The state directory has data by now.
+			c.wantKeyAndData()
 
 			c.installPackage("new")
 			checked := c.follow(checkCommand)
@@ -105,7 +110,7 @@ func TestUpgradeAndRollbackKeepTheKeyAndTheData(t *testing.T) {
 				c.wantMatch(c.run(report), v.warnings...)
 			}
 
-			c.installPackage(v.from)
+			c.installPackage("old")
 			c.wantKeyAndData()
 		})
 	}
