@@ -38,6 +38,7 @@ func TestMemberThatIsTooOldIsRefusedUntilItIsUpgraded(t *testing.T) {
 				t.Errorf("the problem does not name the old member: %q", problem)
 			}
 		}
+		assert.WantError(t, "a request", nodetest.AskWithin(time.Second, a, old, nil), peer.ErrTooOld)
 
 		assert.Must(t, old.Close())
 		upgraded := nodetest.Start(t, network, at, nodetest.Seeds(seed))

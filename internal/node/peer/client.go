@@ -42,8 +42,9 @@ type Client struct {
 	budget    *pace.Budget
 	repeats   *pace.Repeats
 	pending   *pending
-	buffer    []byte // memory of send
-	onlyTCP   bool   // datagrams travel over connections
+	refused   refusedAddresses // Features decides which addresses are in it.
+	buffer    []byte           // memory of send
+	onlyTCP   bool             // datagrams travel over connections
 }
 
 // A Config configures a client.
@@ -312,6 +313,9 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 // they only add a handshake.
 func (r *Client) HasSecondWay() bool { return r.streams != nil && !r.onlyTCP }
 
+// IsRefused reports whether the process at an address was too old when it last answered.
+func (r *Client) IsRefused(id swim.ID) bool { return r.refused.has(id.Addr()) }
+
 // MayAsk returns an error if a member cannot answer requests. The loop calls it.
 func (r *Client) MayAsk(to swim.ID) error {
 	switch {
@@ -319,6 +323,8 @@ func (r *Client) MayAsk(to swim.ID) error {
 		return loop.ErrForeign
 	case !r.core.Self().State.Active():
 		return fmt.Errorf("selkie: %w", swim.ErrLeft)
+	case r.refused.has(to.Addr()):
+		return fmt.Errorf("%w: %v: %w", ErrNotMember, to.Addr(), ErrTooOld)
 	case !loop.IsActive(r.core, to):
 		return fmt.Errorf("%w: %v", ErrNotMember, to)
 	}

@@ -38,7 +38,7 @@ func readFeatures(b []byte) FeatureSet {
 }
 
 // ErrTooOld is the error for a member that lacks a feature which this release requires.
-var ErrTooOld = errors.New("selkie: the member's release is too old")
+var ErrTooOld = errors.New("its release is too old")
 
 // Features greets other members, and refuses those whose releases are too old. Our feature bits are
 // appended to a ping, or to a link.KindWho over a stream, and the answer has the other side's.
@@ -47,14 +47,14 @@ var ErrTooOld = errors.New("selkie: the member's release is too old")
 // belong to an identity: a process that is upgraded has a new identity, and is greeted again.
 type Features struct {
 	table    *featureTable
-	refused  refusedAddresses
+	refused  *refusedAddresses
 	ours     atomic.Uint64
 	requests *Client
 }
 
 // NewFeatures returns an empty table.
 func NewFeatures(r *Client) *Features {
-	f := &Features{requests: r}
+	f := &Features{requests: r, refused: &r.refused}
 	f.SetOurs(OurFeatures)
 	f.table = newFeatureTable(f.ask)
 	return f
@@ -128,7 +128,7 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (FeatureSet, error) {
 	wait := r.trips.RetryAfter(to)
 	schedule := slices.Values([]time.Duration{wait, 2 * wait, 4 * wait, 8 * wait})
 	answer, err := r.Repeat(ctx, to, schedule, func(number uint64) error {
-		if err := r.MayAsk(to); err != nil && !f.refused.has(to.Addr()) { // A refused sender is no member.
+		if err := r.MayAsk(to); err != nil && !errors.Is(err, ErrTooOld) { // It may have been upgraded.
 			return err
 		}
 		r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.AppendOurs(nil)))
