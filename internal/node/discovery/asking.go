@@ -176,7 +176,7 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 		var question []byte
 		d.during(s, func() {
 			if isKnown = c.Member != (swim.ID{}); isKnown {
-				question = d.Announcement(c.Member)
+				question = d.announcement(c.Member)
 			} else {
 				question = link.AppendMessage(nil, link.KindWho, d.core.Self().ID, c.ID)
 			}
@@ -208,8 +208,8 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 	return nil
 }
 
-// Announcement returns a message that asks a member to let us in.
-func (d *Finder) Announcement(to swim.ID) []byte {
+// announcement returns a message that asks a member to let us in.
+func (d *Finder) announcement(to swim.ID) []byte {
 	question := link.AppendMessage(nil, link.KindPacket, d.core.Self().ID, to)
 	sent := len(d.out.Packets)
 	if d.loop.LogDropped(d.core.Announce(to, d.out)); len(d.out.Packets) > sent {

@@ -32,10 +32,15 @@ type Finder struct {
 	out      *swim.Outbox[swim.ID]
 	requests *peer.Client
 
-	sources   []*source
+	sources []*source
+	// wholeSet has the seeds of all sources, and lastingSet those that belong to no call of Join.
+	// They follow sources, because a node that is alone reads them in each turn of its loop.
+	wholeSet, lastingSet seedset.Set
+
 	answered  chan struct{} // closed when the first member was heard
 	heard     bool          // a member was heard
 	coreSeeds []swim.ID     // coreSeeds has the seeds that were last given to the core.
+	nextSeeds []swim.ID     // nextSeeds is the memory in which they are collected again.
 	repeats   problem.ErrorLog
 }
 
@@ -113,11 +118,11 @@ const (
 
 // useSources begins to ask sources.
 func (d *Finder) useSources(sources []*source) {
+	d.setSources(append(d.sources, sources...))
 	for _, s := range sources {
 		s.ctx, s.end = context.WithCancel(d.loop.Context())
 		s.askNow = make(chan struct{}, 1)
 		s.Since = d.loop.Clock()
-		d.sources = append(d.sources, s)
 		d.loop.Go(func() { d.askSource(s) })
 		d.loop.Go(func() { d.awaitSeed(s) })
 	}
@@ -128,8 +133,14 @@ func (d *Finder) dropSources(sources []*source) {
 	for _, s := range sources {
 		s.end()
 	}
-	d.sources = slices.DeleteFunc(d.sources, func(s *source) bool { return slices.Contains(sources, s) })
+	d.setSources(slices.DeleteFunc(d.sources, func(s *source) bool { return slices.Contains(sources, s) }))
 	d.updateSeeds()
+}
+
+func (d *Finder) setSources(sources []*source) {
+	d.sources = sources
+	d.wholeSet = setOf(sources)
+	d.lastingSet = setOf(d.lasting())
 }
 
 // during runs f on the loop if a source is still in use. Any goroutine may call it.
@@ -200,7 +211,7 @@ func (d *Finder) lookUp(s *source, h *seedset.Host) {
 			return // the source has dropped it meanwhile
 		}
 		d.logSeed(s, "seed not found", h.Name, err)
-		setOf(d.sources).TakeAddresses(h, ids, err, d.loop.Clock(), d.isAccountedFor)
+		d.wholeSet.TakeAddresses(h, ids, err, d.loop.Clock(), d.isAccountedFor)
 		h.ListsSelf = listsSelf
 		if listsSelf && !d.heard {
 			d.cfg.FoundOwn()
@@ -225,9 +236,10 @@ func (d *Finder) update(s *source) {
 
 // updateSeeds hands the seeds to the core if they have changed.
 func (d *Finder) updateSeeds() {
-	if seeds := d.seeds(); !slices.Equal(seeds, d.coreSeeds) {
-		d.coreSeeds = seeds
-		d.loop.LogDropped(d.core.SetSeeds(seeds, d.out))
+	d.nextSeeds = d.lastingSet.AppendSeeds(d.nextSeeds[:0])
+	if !slices.Equal(d.nextSeeds, d.coreSeeds) {
+		d.coreSeeds, d.nextSeeds = d.nextSeeds, d.coreSeeds
+		d.loop.LogDropped(d.core.SetSeeds(d.coreSeeds, d.out))
 	}
 }
 

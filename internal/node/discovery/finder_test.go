@@ -155,7 +155,7 @@ func TestSeedOnAStreamCountsOnlyWithItsLastMessage(t *testing.T) {
 		assert.Equal(t, "member", c.Member, swim.ID{})
 		log.Want(t, "broke off")
 		assert.Must(t, d.core.Leave(d.out))
-		assert.Equal(t, "announcement after leaving", d.Announcement(parttest.Ben), parttest.Encode(link.Message{Kind: link.KindPacket, From: parttest.Me, To: parttest.Ben}))
+		assert.Equal(t, "announcement after leaving", d.announcement(parttest.Ben), parttest.Encode(link.Message{Kind: link.KindPacket, From: parttest.Me, To: parttest.Ben}))
 	})
 }
 

@@ -125,7 +125,7 @@ func (d *Finder) noSeed(sources []*source, began time.Time, cause error) error {
 				e.retried = append(e.retried, c.ID.Addr().String())
 			}
 		}
-		if t := setOf(sources).Status(d.loop.Clock()); !t.IsEmpty() {
+		if t := setOf(sources).Status(); !t.IsEmpty() {
 			e.text += ": " + d.explain(t)
 		} else {
 			e.text += ": all addresses are those of this node"

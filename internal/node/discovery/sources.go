@@ -40,21 +40,19 @@ func setOf(sources []*source) seedset.Set {
 	return all
 }
 
-func (d *Finder) seeds() []swim.ID { return setOf(d.lasting()).Seeds() }
-
 // ExplainFruitless lists the seed sources that returned no address, each with the reason. It
 // returns "" if there are none.
 func (d *Finder) ExplainFruitless() string {
-	return setOf(d.lasting()).Fruitless(d.loop.Clock()).String()
+	return d.lastingSet.Fruitless(d.loop.Clock()).String()
 }
 
 // Check verifies that the seed addresses are within their limit, and that the protocol core has the
 // current seeds.
 func (d *Finder) Check() error {
-	if !slices.Equal(d.seeds(), d.coreSeeds) {
-		return loop.Violation("the seeds are %v, and the core has %v", d.seeds(), d.coreSeeds)
+	if seeds := setOf(d.lasting()).AppendSeeds(nil); !slices.Equal(seeds, d.coreSeeds) {
+		return loop.Violation("the seeds are %v, and the core has %v", seeds, d.coreSeeds)
 	}
-	return setOf(d.sources).Check()
+	return d.wholeSet.Check()
 }
 
 // lasting returns the sources that do not belong to a call of Join.

@@ -19,10 +19,11 @@ func sourceOf(contacts ...*seedset.Contact) *source {
 }
 
 func TestCoreGetsOnlySeedsThatItCanUse(t *testing.T) {
-	d := Finder{sources: []*source{sourceOf(
+	var d Finder
+	d.setSources([]*source{sourceOf(
 		&seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Ben, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Eve, Attempt: seedset.Attempt{Err: swim.ErrEncode}},
-	)}}
-	assert.Equal(t, "seeds", d.seeds(), []swim.ID{parttest.Ann})
+	)})
+	assert.Equal(t, "seeds", d.lastingSet.AppendSeeds(nil), []swim.ID{parttest.Ann})
 }
 
 func TestFirstPacketOfASeedWakesJoin(t *testing.T) {

@@ -15,12 +15,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-func (d *Finder) status() *seedset.Status { return setOf(d.lasting()).Status(d.loop.Clock()) }
+func (d *Finder) status() *seedset.Status { return d.lastingSet.Status() }
 
 // IsSearching reports whether a seed still has time to answer, or a strict bootstrap still lacks
 // proof that no cluster exists.
 func (d *Finder) IsSearching() bool {
-	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || (d.cfg.IsStrict && !d.missingProof().IsEmpty())
+	return d.wholeSet.IsSearching(d.loop.Clock(), d.isFound) || (d.cfg.IsStrict && d.MayHideCluster())
 }
 
 // HasHeard reports whether the core has accepted a packet of any member.
@@ -28,19 +28,18 @@ func (d *Finder) HasHeard() bool { return d.heard }
 
 // IsLooking reports whether the node has a seed other than itself, or a source of seeds that has
 // given none.
-//
-// TODO: Answer this without building the status. A lone node asks on each turn of its loop, which
-// is costly with hundreds of silent seeds.
-func (d *Finder) IsLooking() bool { return !d.status().IsEmpty() || d.ExplainFruitless() != "" }
+func (d *Finder) IsLooking() bool {
+	return d.lastingSet.HasOthers() || !d.status().IsEmpty() || d.ExplainFruitless() != ""
+}
 
 // HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long
 // enough. If time alone may change that, until says when, and is otherwise never.
 func (d *Finder) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
-	status := d.status()
-	if status.IsWaiting {
-		return false, status.Until
+	until, isBlocked := d.lastingSet.Wait(d.loop.Clock())
+	if until != 0 {
+		return false, until
 	}
-	return !status.IsRunning && !status.IsOutOfReach, loop.Never
+	return !isBlocked, loop.Never
 }
 
 // ExplainSearch says why a node that is looking for a cluster has found none.
@@ -55,7 +54,9 @@ func (d *Finder) ExplainSearch() string {
 func (d *Finder) ExplainSilence() string { return d.explain(d.status()) }
 
 // MayHideCluster reports whether the seeds fail to rule out a cluster that the node has not met.
-func (d *Finder) MayHideCluster() bool { return !d.missingProof().IsEmpty() }
+func (d *Finder) MayHideCluster() bool {
+	return d.lastingSet.LacksProof(d.core.Self().ID.Addr(), d.isFound)
+}
 
 // ExplainMissingProof says why a strict bootstrap waits.
 func (d *Finder) ExplainMissingProof() string {
@@ -68,7 +69,7 @@ func (d *Finder) ExplainMissingProof() string {
 }
 
 func (d *Finder) missingProof() *seedset.Status {
-	return setOf(d.lasting()).MissingProof(d.core.Self().ID.Addr(), d.isFound)
+	return d.lastingSet.MissingProof(d.core.Self().ID.Addr(), d.isFound)
 }
 
 // isBootstrapping reports whether a strict bootstrap has yet to join or start a cluster. Any
@@ -115,11 +116,11 @@ func (d *Finder) CheckSeeds() {
 		if t := d.missingProof(); !t.IsEmpty() {
 			cause = d.kindOf(t).With(d.ExplainMissingProof())
 		}
-	case d.heard, len(d.lasting()) == len(d.sources) && !d.MayHideCluster():
+	case d.heard, len(d.lastingSet) == len(d.sources) && !d.MayHideCluster():
 		// The problem ends, because the node has found a member, or is the first member while no
 		// call of Join waits.
 	case slices.ContainsFunc(d.sources, late):
-		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
+		if t := d.wholeSet.Status(); !t.IsEmpty() {
 			cause = d.kindOf(t).With("no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t))
 		}
 	case len(d.sources) > 0 && !d.cfg.IsStrict:

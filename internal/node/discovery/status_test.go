@@ -22,7 +22,7 @@ func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 			return had
 		}
 		s := newSource(Source{Name: "list"})
-		d.sources = []*source{s}
+		d.setSources([]*source{s})
 		now := d.loop.Clock()
 		s.Since = now
 		if hadTime() {

@@ -182,13 +182,16 @@ func (s *Source) Others() []*Contact {
 	var all []*Contact
 	for _, h := range s.Hosts {
 		for _, c := range h.Contacts {
-			if !c.IsSelf && !errors.Is(c.Err, swim.ErrEncode) {
+			if !c.IsSelf && c.isEncodable() {
 				all = append(all, c)
 			}
 		}
 	}
 	return all
 }
+
+// isEncodable reports whether the wire format can name the address.
+func (c *Contact) isEncodable() bool { return !errors.Is(c.Err, swim.ErrEncode) }
 
 // Sample returns a random subset of limited size. The same elements give the same subset.
 func Sample[T comparable](all []T, most int) []T {
@@ -240,14 +243,13 @@ func (all Set) Check() error {
 	return nil
 }
 
-// Seeds returns the members that the core contacts until they are active. Addresses that forward to
-// another address, such as load balancers, are left out, because the core compares addresses.
-func (all Set) Seeds() (ids []swim.ID) {
-	for _, s := range all {
-		for _, c := range s.Others() {
-			if !c.IsService() {
-				ids = append(ids, c.ID)
-			}
+// AppendSeeds appends the members that the core contacts until they are active. Addresses that
+// forward to another address, such as load balancers, are left out, because the core compares
+// addresses.
+func (all Set) AppendSeeds(ids []swim.ID) []swim.ID {
+	for c := range all.others() {
+		if c.isEncodable() && !c.IsService() {
+			ids = append(ids, c.ID)
 		}
 	}
 	return ids

@@ -50,14 +50,14 @@ func TestSetKeepsWhatStays(t *testing.T) {
 	one, two, three := idAt(1), idAt(2), idAt(3)
 	all.TakeAddresses(hosts[0], []swim.ID{one, two}, nil, now, none)
 	all.TakeAddresses(hosts[1], []swim.ID{three}, nil, now, none)
-	if seeds := all.Seeds(); len(seeds) != 3 {
+	if seeds := all.AppendSeeds(nil); len(seeds) != 3 {
 		t.Errorf("the seeds are %v", seeds)
 	}
 	first, gone := hosts[0].Contacts[0], hosts[1].Contacts[0]
 	s.TakeNames([]string{"a:1"}, nil, now, none)
 	all.TakeAddresses(hosts[0], []swim.ID{one}, nil, now, none)
 	s.TakeNames(nil, errors.New("not now"), now, none)
-	if seeds := all.Seeds(); len(seeds) != 1 || hosts[0].Contacts[0] != first || !gone.IsGone {
+	if seeds := all.AppendSeeds(nil); len(seeds) != 1 || hosts[0].Contacts[0] != first || !gone.IsGone {
 		t.Errorf("of one host with one address the seeds are %v, and the other one is gone: %v", seeds, gone.IsGone)
 	}
 }
@@ -85,15 +85,17 @@ func TestStatusExplainsEachKindOfFailure(t *testing.T) {
 		{found(refused(5)...), "10.1.0.4:1: not running", false, false},
 		{found(refused(6)...), "10.1.0.4:1 and 1 more", false, false},
 	} {
-		got := Set{{Attempt: failed(nil), Hosts: []*Host{&c.host}}}.Status(0)
-		if !strings.Contains(got.String(), c.text) || got.IsWaiting != c.waiting || got.IsRunning != c.running {
+		set := Set{{Attempt: failed(nil), Hosts: []*Host{&c.host}}}
+		got := set.Status()
+		until, _ := set.Wait(0)
+		if !strings.Contains(got.String(), c.text) || (until != 0) != c.waiting || got.IsRunning != c.running {
 			t.Errorf("%+v, want %+v", *got, c)
 		}
 	}
 }
 
 func TestStatusWaitsForEverySource(t *testing.T) {
-	if !(Set{{}, {Attempt: Attempt{Answered: true}}}).Status(0).IsWaiting {
+	if until, _ := (Set{{}, {Attempt: Attempt{Answered: true}}}).Wait(0); until == 0 {
 		t.Error("it does not wait for the first source")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"net"
 	"slices"
 	"strings"
@@ -17,9 +18,7 @@ import (
 
 // A Status has the reasons why no member has answered at the seeds of some sources.
 type Status struct {
-	IsWaiting bool         // An answer may still come in time.
-	Until     swim.Instant // Until is when the wait ends, if IsWaiting is set.
-	IsRunning bool         // A node runs at a seed, but does not let us in.
+	IsRunning bool // A node runs at a seed, but does not let us in.
 	// IsOutOfReach says that a seed is on another machine, and this node on loopback.
 	IsOutOfReach bool
 	IsStranger   bool // A node with other credentials runs at a seed.
@@ -55,11 +54,54 @@ func (t *Status) add(seed, why string) {
 	t.reasons[i].seeds = append(t.reasons[i].seeds, seed)
 }
 
-// waitFor notes an attempt whose result may still change in time.
-func (t *Status) waitFor(a *Attempt, now swim.Instant) {
-	if a.open(now) {
-		t.IsWaiting = true
-		t.Until = max(t.Until, a.Since.Add(Timeout))
+// Wait returns until when a seed may still answer in time, which is zero if none may. isBlocked
+// says that a node runs at a seed without letting us in, or that a seed is out of reach.
+func (all Set) Wait(now swim.Instant) (until swim.Instant, isBlocked bool) {
+	waitFor := func(a *Attempt) {
+		if a.open(now) {
+			until = max(until, a.Since.Add(Timeout))
+		}
+	}
+	for _, s := range all {
+		waitFor(&s.Attempt)
+		for _, h := range s.Hosts {
+			waitFor(&h.Attempt)
+		}
+	}
+	for c := range all.others() {
+		waitFor(&c.Attempt)
+	}
+	if until != 0 {
+		return until, false
+	}
+	for c := range all.others() {
+		if c.isRunning() || c.isOutOfReach() {
+			return 0, true
+		}
+	}
+	return 0, false
+}
+
+// HasOthers reports whether the sources have given any address but that of this node.
+func (all Set) HasOthers() bool {
+	for range all.others() {
+		return true
+	}
+	return false
+}
+
+// others yields the addresses of all sources, apart from that of this node.
+func (all Set) others() iter.Seq[*Contact] {
+	return func(yield func(*Contact) bool) {
+		for _, s := range all {
+			for _, h := range s.Hosts {
+				for _, c := range h.Contacts {
+					if !c.IsSelf && !yield(c) {
+						return
+					}
+				}
+			}
+		}
 	}
 }
 
@@ -93,15 +135,13 @@ func (t *Status) String() string {
 }
 
 // Status returns the status of the sources.
-func (all Set) Status(now swim.Instant) *Status {
+func (all Set) Status() *Status {
 	t := &Status{}
 	for _, s := range all {
-		t.waitFor(&s.Attempt, now)
 		if !s.Answered || s.Err != nil {
 			t.add(s.Name, notFound(s.Attempt))
 		}
 		for _, h := range s.Hosts {
-			t.waitFor(&h.Attempt, now)
 			if !h.Answered || h.Err != nil {
 				t.add(h.Name, notFound(h.Attempt))
 			}
@@ -109,7 +149,6 @@ func (all Set) Status(now swim.Instant) *Status {
 				if c.IsSelf {
 					continue
 				}
-				t.waitFor(&c.Attempt, now)
 				t.IsRunning = t.IsRunning || c.isRunning()
 				t.IsOutOfReach = t.IsOutOfReach || c.isOutOfReach()
 				t.IsStranger = t.IsStranger || c.isStranger()
