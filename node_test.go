@@ -296,7 +296,7 @@ func TestMemberWithoutMetadataIsNotAskedForever(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		nodetest.OnLoop(t, b, func() {
-			if m, _ := nodetest.Part[*loop.Loop](b).Core().Member(a.Self().ID.Addr()); nodetest.Part[*metadata.Store](b).Lacks(m) || nodetest.Part[*metadata.Store](b).Due() != loop.Never {
+			if m, _ := nodetest.Part[*loop.Loop](b).Core().Member(a.Self().ID.Addr()); nodetest.Part[*metadata.Store](b).IsSeeking(m) || nodetest.Part[*metadata.Store](b).Due() != loop.Never {
 				t.Error("the metadata is still missing")
 			}
 		})

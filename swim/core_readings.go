@@ -58,6 +58,10 @@ func (c *Core[ID, Addr]) Probing() (target ID, isUnanswered bool) {
 	return p.target, p.running && !p.acked
 }
 
+// Synced reports whether the latest comparison, such as one of [Core.Sync], was with a member, and
+// has found no record there that this core lacks.
+func (c *Core[ID, Addr]) Synced(with ID) bool { return c.sync.with == with && c.sync.lacksNone }
+
 // Reading reports whether the list of another member is still being read.
 func (c *Core[ID, Addr]) Reading() bool {
 	return c.join.isReading()

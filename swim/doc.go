@@ -49,7 +49,7 @@
 //
 // You can ignore the rest, which serves selkie's own node, memberlist module and simulator:
 // Age, AnnounceOnce, Believe, GossipTo, HandleStream, HandleUpdate, Hash, Held, PreferredRelay,
-// Probing, Reached, Reading, SendState, Steer, Sync, Unanswered and UseConnections.
+// Probing, Reached, Reading, SendState, Steer, Sync, Synced, Unanswered and UseConnections.
 //
 // # Departures from the paper
 //

@@ -56,6 +56,7 @@ type syncer[ID Identity[ID, Addr], Addr comparable] struct {
 	exchange[ID]         // the last that we began
 	number       uint32  // of it
 	open         bool    // we wait for its answers
+	lacksNone    bool    // its member has no record that we lack
 	answersLeft  uint8   // how many answers with records still count
 	cellsSent    int     // of a long exchange
 	fruitless    uint8   // how many exchanges in a row changed nothing
@@ -162,6 +163,7 @@ func (s *syncer[ID, Addr]) start(with ID, most int) {
 	cells := min(most, s.cellsPerPacket())
 	s.number = s.limits.number(s.number)
 	s.open, s.answersLeft, s.cellsSent = true, maxSyncPackets, 0
+	s.lacksNone = false
 	s.fruitless = min(s.fruitless+1, maxFruitless)
 	s.exchange = exchange[ID]{with: with, began: s.now, key: sketch.Key{s.rnd.Uint64(), s.rnd.Uint64()}, cells: s.cells[:0]}
 	s.sketchAll(s.key, cells)
@@ -204,6 +206,8 @@ func (s *syncer[ID, Addr]) handleDiff(sender uint32, h *Header[ID], size int) er
 		s.join.announceTo(h.Src, firstPage)
 		return nil
 	}
+	// A diff without records is a whole answer, unless its symbols may have left no room for them.
+	s.lacksNone = s.answersLeft == maxSyncPackets && len(s.in.Updates) == 0 && len(said.symbols)*symbolBytes < safePacket/2
 	s.answersLeft--
 	if len(said.symbols) > 0 {
 		s.sketchAll(s.key, 0)

@@ -5,9 +5,8 @@ import "github.com/selkie-go/selkie/swim"
 // earlyMembers finds out whether a node has the members and their tags while it still copies the
 // maps, so that it can already resolve services (rule J11). It changes no stage.
 type earlyMembers struct {
-	// source is a member whose maps count, and from which a long copy has begun. It is zero if
-	// there is none.
-	source swim.ID
+	// isCopying says that a long copy has begun from a member whose maps count.
+	isCopying bool
 	// areKnown stays true, so that a member which joins later does not interrupt the answers.
 	areKnown bool
 }
@@ -15,16 +14,22 @@ type earlyMembers struct {
 // NoteLongCopy records that a copy of the maps goes on after its first batch.
 func (m *Machine) NoteLongCopy(c Copy, now swim.Instant) {
 	if m.Standing().Stage == AwaitingMaps && m.counts(c, now) {
-		m.early.source = c.From
+		m.early.isCopying = true
+		m.members.useSource(c.From)
 	}
 }
 
-func (m *Machine) followEarlyMembers() {
+func (m *Machine) followEarlyMembers(now swim.Instant) {
 	if m.Standing().Stage == Joined {
 		m.early = earlyMembers{}
 		return
 	}
-	if m.members.read[m.early.source] && !m.cfg.Metadata.LacksAny() {
+	if !m.early.isCopying {
+		return
+	}
+	if !m.members.hasList {
+		m.askIfDue(false, now)
+	} else if !m.cfg.Metadata.LacksAny() {
 		m.early.areKnown = true
 	}
 }

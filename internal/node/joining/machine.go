@@ -70,9 +70,15 @@ type Seeds interface {
 
 // Metadata has the names and tags of the members.
 type Metadata interface {
+	// Lacks reports whether the node lacks the version that a member has announced, and IsSeeking
+	// whether it also still looks for it.
 	Lacks(swim.Member[swim.ID]) bool
+	IsSeeking(swim.Member[swim.ID]) bool
 	LacksAny() bool
+	// CopyOnce begins to fetch all that is missing, unless a copy has begun.
 	CopyOnce(from swim.ID)
+	// IsFetching reports whether such a fetch is running.
+	IsFetching() bool
 }
 
 // A Config provides the state that a Machine reads and the callbacks through which it acts.
@@ -91,8 +97,8 @@ type Config struct {
 	IsAbsent func(swim.ID) bool
 	// ListsOthers reports whether the node lists another member that has not left.
 	ListsOthers func() bool
-	// AskForList asks a member for its member list, in a datagram or over a stream.
-	AskForList func(to swim.ID, byStream bool)
+	// Ask sends a question, and later calls [Machine.NoteAnswer].
+	Ask func(Question)
 	// CopyMaps begins to copy the maps of a member, outside of a search, unless a copy is running.
 	CopyMaps func(from swim.ID)
 	// GaveUp is called if the node goes on without having copied the maps of a member: either the
@@ -133,10 +139,7 @@ type Machine struct {
 
 // New returns the machine of a node that has just started.
 func New(cfg Config) *Machine {
-	m := &Machine{cfg: cfg, members: memberSync{core: cfg.Core, metadata: cfg.Metadata, askForList: cfg.AskForList}}
-	m.recallEnds = loop.Never
-	m.ExpectLists()
-	return m
+	return &Machine{cfg: cfg, recallEnds: loop.Never}
 }
 
 // Standing returns how far the node has joined.
@@ -168,8 +171,7 @@ func (m *Machine) Heard(from swim.ID) {
 	}
 }
 
-// Restart begins the wait for the maps and members of another cluster, whose list may have been
-// read already (rule J7).
+// Restart begins the wait for the maps and members of another cluster (rule J7).
 func (m *Machine) Restart() {
 	m.standing = Standing{Stage: AwaitingMaps}
 	m.founding = founding{}
@@ -197,14 +199,13 @@ type Copy struct {
 func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
 	switch {
 	case c.From == m.refresh.seed && !m.standing.WasAlone:
-		m.takeMaps(c.From, now) // The node has the maps of its own cluster already.
+		m.takeMaps(c.From) // The node has the maps of its own cluster already.
 	case c.From != m.refresh.seed && loop.IsActive(m.cfg.Core, m.refresh.seed):
 		return // A call of Join waits for the maps of its own seed.
 	case m.counts(c, now):
-		m.takeMaps(c.From, now)
+		m.takeMaps(c.From)
 	case !m.standing.HasMaps():
 		m.sources.note(c.From, true)
-		delete(m.members.read, c.From) // The member's list may be incomplete too.
 	}
 }
 
@@ -223,16 +224,13 @@ func (m *Machine) knowsOlderThan(id swim.ID, now swim.Instant) bool {
 
 // takeMaps notes that the node has the maps of its cluster. from is zero if no single member had
 // all of them.
-func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
+func (m *Machine) takeMaps(from swim.ID) {
 	m.standing.WasAlone = false
 	m.founding = founding{}
 	m.sources = nil
-	switch {
-	case m.standing.Stage == AwaitingMaps:
+	if m.standing.Stage == AwaitingMaps {
 		m.standing.Stage = AwaitingList
-		m.members.awaitList(from, now)
-	case m.standing.Stage == AwaitingList && m.members.read[from]:
-		m.members.source = from
+		m.members.useSource(from)
 	}
 }
 
@@ -242,15 +240,15 @@ func (m *Machine) Advance(now swim.Instant) {
 	if !m.standing.IsRefreshing && m.isAlone(now) && m.mayStartCluster() {
 		m.startCluster(now)
 	}
-	if m.standing.Stage == AwaitingList && m.members.followList(now) {
+	if m.standing.Stage == AwaitingList && m.followList(now) {
 		m.standing.Stage = AwaitingMetadata
-		m.members.awaitMetadata(now)
+		m.awaitMetadata(now)
 	}
-	if m.standing.Stage == AwaitingMetadata && m.members.followMetadata(now) {
+	if m.standing.Stage == AwaitingMetadata && m.followMetadata(now) {
 		m.standing.Stage = Joined
-		m.members.missing = nil
+		m.members.begin()
 	}
-	m.followEarlyMembers()
+	m.followEarlyMembers(now)
 	m.followRefresh(now)
 	m.followFounding(now)
 	m.followRecall(now)
@@ -269,15 +267,10 @@ func (m *Machine) Due() swim.Instant {
 	} else if m.founding.isLone && !m.founding.hasProof {
 		due = min(due, m.founding.proofAt)
 	}
-	switch {
-	case m.standing.Stage == AwaitingMaps && m.recallEnds != 0:
-		return min(due, m.recallEnds)
-	case m.standing.Stage == AwaitingList:
-		return min(due, m.members.askAt, m.members.deadline)
-	case m.standing.Stage == AwaitingMetadata:
-		return min(due, m.members.deadline)
+	if m.standing.Stage == AwaitingMaps && m.recallEnds != 0 {
+		due = min(due, m.recallEnds)
 	}
-	return due
+	return min(due, m.members.nextQuestion())
 }
 
 func (m *Machine) followSeeds() {
@@ -313,16 +306,20 @@ func (m *Machine) mayStartCluster() bool {
 	return m.seedsHadTime
 }
 
-// startCluster ends the wait of a node that is alone. Member lists are still noted, because Join
-// may have asked for a list.
+// startCluster ends the wait of a node that is alone.
 func (m *Machine) startCluster(now swim.Instant) {
 	m.standing.WasAlone = true
-	if m.standing.HasMaps() {
+	switch m.standing.Stage {
+	case AwaitingMaps:
+		m.giveUp(func(id swim.ID) bool { return !loop.IsActive(m.cfg.Core, id) })
+		m.found(m.sources.lacking(m.isDown), now)
+	case AwaitingList, AwaitingMetadata:
+		m.found(m.awaitedMember(), now)
+	case Joined:
 		return
 	}
-	m.giveUp(func(id swim.ID) bool { return !loop.IsActive(m.cfg.Core, id) })
 	m.standing.Stage = Joined
-	m.found(now)
+	m.members.begin()
 }
 
 // giveUp reports a lost member whose maps the node goes on without, if there is one.

@@ -35,10 +35,16 @@ var (
 	strict        = Config{IsStrict: true}
 )
 
+// lacksTagsOfBen lets a node join through Ann, whose list has Ben.
+func lacksTagsOfBen(r *rig) {
+	r.apply(hear(ann), hear(ben), lacksTags(ben, true), mapsOfAnn, listOf(ann))
+}
+
 var transitions = []transition{
 	{
 		name:  "J1 the maps of a member that has joined count",
 		given: all(hear(ann)), from: "maps", input: all(mapsOfAnn), to: "list",
+		outputs: []string{"ask ann"},
 	},
 	{
 		name:  "J1 the maps of a member that is joining do not count",
@@ -47,6 +53,7 @@ var transitions = []transition{
 	{
 		name:  "J1 the maps of a founder count",
 		given: all(hear(ann), hear(ben)), from: "maps", input: all(copied(Copy{From: ann, HasJoined: true, WasAlone: true})), to: "list",
+		outputs: []string{"ask ann"},
 	},
 	{
 		name:  "J1 the maps of a member that restarted alone beside an older one do not count",
@@ -54,7 +61,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J1 a node that was alone stops saying so when it has copied a cluster",
-		given: all(after(seedTime), hear(ann)), from: "joined, alone, catching up", input: all(mapsOfAnn, listOf(ann)), to: "joined",
+		given: all(after(seedTime), hear(ann)), from: "joined, alone, catching up", input: all(listOf(ann), mapsOfAnn), to: "joined",
 	},
 	{
 		name: "J2 seeds have time to answer",
@@ -139,7 +146,8 @@ var transitions = []transition{
 	},
 	{
 		name:  "J4 a source that was copied is not awaited",
-		given: all(hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)), to: "joined, alone",
+		given: all(hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)),
+		to: "joined, alone, silent members",
 	},
 	{
 		name:  "J4 the maps of a younger member do not replace those of an older one that is down",
@@ -173,49 +181,37 @@ var transitions = []transition{
 		given: all(hear(ann), mapsOfAnn), from: "list", input: all(listOf(ann)), to: "joined",
 	},
 	{
-		name:  "J5 a list that came before the maps counts",
-		given: all(hear(ann), listOf(ann)), from: "maps", input: all(mapsOfAnn), to: "joined",
+		name:  "J5 time does not replace the list",
+		given: all(hear(ann), mapsOfAnn), from: "list", input: all(isInVain, after(time.Hour)), to: "list",
+		outputs: []string{"ask ann"},
 	},
 	{
-		name:  "J5 the list of another member does not count",
-		given: all(hear(ann), hear(ben), mapsOfAnn), from: "list", input: all(listOf(ben)), to: "list",
+		name:  "J5 a slow source gets no second question",
+		given: all(hear(ann), mapsOfAnn), from: "list", input: all(after(time.Hour), isAnswered), to: "joined",
 	},
 	{
-		name:  "J5 the list of another member counts once that proves to have joined",
-		given: all(hear(ann), hear(ben), mapsOfAnn, listOf(ben)), from: "list", input: all(copied(Copy{From: ben, HasJoined: true})), to: "joined",
-	},
-	{
-		name:  "J5 a list from the time when the source was joining does not count",
-		given: all(hear(ann), listOf(ann), copied(Copy{From: ann})), from: "maps", input: all(mapsOfAnn), to: "list",
-	},
-	{
-		name:  "J5 a silent source is asked ever more rarely",
-		given: all(hear(ann), mapsOfAnn), from: "list", input: all(after(syncPatience - time.Millisecond)), to: "list",
-		outputs: []string{"ask ann by datagram at 500ms", "ask ann by stream at 1.5s", "ask ann by datagram at 3.5s", "ask ann by stream at 7.5s"},
-	},
-	{
-		name:  "J5 a source that has sent a feed is asked when it may send another",
-		given: all(hear(ann), mapsOfAnn, after(10*time.Millisecond)), from: "list", input: all(feedOf(ann), after(time.Second)), to: "list",
-		outputs: []string{"ask ann by datagram at 510ms"},
-	},
-	{
-		name:  "J5 the feed of another member delays no request",
-		given: all(hear(ann), hear(ben), mapsOfAnn, after(10*time.Millisecond)), from: "list", input: all(feedOf(ben), after(time.Second)), to: "list",
-		outputs: []string{"ask ann by datagram at 500ms"},
-	},
-	{
-		name:  "J5 a feed does not shorten a pause",
-		given: all(hear(ann), mapsOfAnn, after(600*time.Millisecond)), from: "list", input: all(feedOf(ann), after(time.Second)), to: "list",
-		outputs: []string{"ask ann by stream at 1.5s"},
-	},
-	{
-		name:  "J5 a silent source is given up",
-		given: all(hear(ann), mapsOfAnn, after(syncPatience-time.Millisecond)), from: "list", input: all(after(time.Millisecond)), to: "joined",
+		name:  "J5 the pauses between questions grow",
+		given: all(hear(ann), mapsOfAnn, isInVain, after(firstQuestionPause)), from: "list",
+		input: all(isInVain, after(firstQuestionPause)), to: "list",
 	},
 	{
 		name:  "J5 another member takes the place of a source that is gone",
-		given: all(hear(ann), hear(ben), mapsOfAnn), from: "list", input: all(becomes(ann, swim.Down), after(time.Second)), to: "list",
-		outputs: []string{"ask ben by datagram at 500ms"},
+		given: all(hear(ann), hear(ben), mapsOfAnn), from: "list", input: all(becomes(ann, swim.Down), isInVain, after(time.Second)), to: "list",
+		outputs: []string{"ask ben"},
+	},
+	{
+		name:  "J5 the list of that member ends the wait",
+		given: all(hear(ann), hear(ben), mapsOfAnn, becomes(ann, swim.Down), isInVain, after(time.Second)), from: "list",
+		input: all(isAnswered), to: "joined",
+	},
+	{
+		name:  "J5 a still older member takes its place in turn",
+		given: all(hear(ann), hear(ben), mapsOfAnn, becomes(ann, swim.Down), isInVain, after(time.Second)), from: "list",
+		input: all(hear(ann), isAnswered), to: "list", outputs: []string{"ask ann"},
+	},
+	{
+		name:  "J5 a node whose only member goes down before its list has arrived does not know its cluster",
+		given: all(hear(ann), mapsOfAnn), from: "list", input: all(becomes(ann, swim.Down), after(seedTime)), to: "joined, alone, lost source",
 	},
 	{
 		name:  "J6 missing tags are fetched from the source",
@@ -232,23 +228,43 @@ var transitions = []transition{
 		from:  "metadata", input: all(lacksTags(ann, false)), to: "joined",
 	},
 	{
-		name:  "J6 tags that do not come are given up",
-		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listOf(ann), after(syncPatience-time.Millisecond)),
-		from:  "metadata", input: all(after(time.Millisecond)), to: "joined",
+		name:  "J6 time does not replace the tags",
+		given: all(lacksTagsOfBen), from: "metadata", input: all(fetchEnds, isInVain, after(time.Hour)), to: "metadata",
+		outputs: []string{"ask ann for tags", "ask ann for tags"},
+	},
+	{
+		name:  "J6 a slow fetch causes no question",
+		given: all(lacksTagsOfBen), from: "metadata", input: all(after(time.Hour)), to: "metadata",
+	},
+	{
+		name:  "J6 tags that the source lacks too may be on their way",
+		given: all(lacksTagsOfBen, fetchEnds, after(syncPatience-time.Millisecond)), from: "metadata", input: all(isAnswered), to: "metadata",
+	},
+	{
+		name:  "J6 they are given up in the end",
+		given: all(lacksTagsOfBen, fetchEnds, after(syncPatience)), from: "metadata", input: all(isAnswered), to: "joined",
+	},
+	{
+		name:  "J6 the tags of a member that is down are awaited until the source answers",
+		given: all(lacksTagsOfBen, fetchEnds, becomes(ben, swim.Down)), from: "metadata", input: all(isAnswered), to: "joined",
+	},
+	{
+		name:  "J6 a node that loses all members before it has their tags does not know its cluster",
+		given: all(lacksTagsOfBen), from: "metadata", input: all(becomes(ben, swim.Down), becomes(ann, swim.Down), after(seedTime)),
+		to: "joined, alone, lost source",
 	},
 	{
 		name:  "J7 a node that joins another cluster begins again",
 		given: all(after(seedTime), hear(ben)), from: "joined, alone", input: all(restart), to: "maps",
 	},
 	{
-		// Join restarts the machine when it sees the seed's answer. By then the list may have
-		// arrived.
-		name:  "J7 a list that was read since the seed was asked still counts",
-		given: all(hear(ann), listOf(ann), mapsOfAnn, restart), from: "maps", input: all(mapsOfAnn), to: "joined",
+		name:  "J7 an answer from before the restart does not count",
+		given: all(hear(ann), mapsOfAnn, restart, mapsOfAnn), from: "list", input: all(isAnswered), to: "list",
 	},
 	{
-		name:  "J7 a list from before the seed was asked does not count",
-		given: all(hear(ann), listOf(ann), mapsOfAnn, askSeeds, restart), from: "maps", input: all(mapsOfAnn), to: "list",
+		name:  "J8 a member that was joining too and is down now proves nothing",
+		given: all(silentSeeds, hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)),
+		to: "joined, alone, silent seeds",
 	},
 	{
 		name: "J8 a strict proof counts at once",
@@ -338,7 +354,7 @@ var transitions = []transition{
 	{
 		name:  "J9 Join waits for its own seed",
 		given: all(hear(ann), listOf(ann), mapsOfAnn, hear(ben), joins(ben), mapsOfAnn, listOf(ann)), from: "joined, refreshing",
-		input: all(mapsOfBen, listOf(ben)), to: "joined",
+		input: all(listOf(ben), mapsOfBen), to: "joined",
 	},
 	{
 		name:  "J9 Join gives up on a seed that sends nothing",
@@ -352,7 +368,7 @@ var transitions = []transition{
 	{
 		name:  "J10 a member that is only remembered is not asked, and delays nobody",
 		given: all(remembered(ann), hear(ben)), from: "maps", input: all(after(time.Second), mapsOfLoneBen), to: "list",
-		outputs: []string{"copy ben again"},
+		outputs: []string{"copy ben again", "ask ben"},
 	},
 	{
 		name:  "J10 members that start together wait for a remembered one as for a seed",
@@ -417,16 +433,4 @@ func TestTransitions(t *testing.T) {
 			assert.Equal(t, "the outputs", r.outputs, tr.outputs)
 		})
 	}
-}
-
-// Rule J5.
-func TestPageThatDoesNotEndTheListIsNotEnough(t *testing.T) {
-	r := newRig(t, Config{})
-	r.apply(hear(ann), mapsOfAnn)
-	r.members.notePage(listPage{from: ann})
-	r.Advance(r.now)
-	assert.Equal(t, "the state after a random sample", r.state(), "list")
-	r.members.notePage(listPage{from: ann, wasReading: true})
-	r.Advance(r.now)
-	assert.Equal(t, "the state after the last page", r.state(), "joined")
 }

@@ -4,204 +4,230 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A memberSync finds out when a joining node knows the members of its cluster (rules J5 and J6).
+// This file finds out when a joining node knows the members of its cluster (rules J5 and J6).
 //
-// Not every member's list is complete: a seed may be joining itself. A member that has the complete
-// maps also has the complete list, so the list has to come from such a member. Usually that is the
-// seed, and nothing more is sent. After the list, the node waits for the names and tags of the
-// members that it knows at that moment, so members that join later do not delay it.
+// A feed does not say whether it is a whole list, or whether its sender has joined. So the node
+// asks the member whose maps it has copied. After the list, it waits for the names and tags of the
+// members that it knows at that moment, so members that join later do not delay it. Time alone ends
+// neither wait.
+
+// A Question asks a member for its list or for missing tags. Whoever sends it passes it to
+// [Machine.NoteAnswer] afterwards.
+type Question struct {
+	To      swim.ID
+	ForTags bool
+
+	round int
+}
+
+// memberSync is the state of the waits for the list and for the tags.
 type memberSync struct {
-	core       Records
-	metadata   Metadata
-	askForList func(to swim.ID, byStream bool)
+	// source is the member to ask. It is zero in a new cluster, where no member knows more.
+	source swim.ID
+	// isSubstitute says that the source is only the oldest member, and may be joining itself.
+	isSubstitute bool
+	hasList      bool
 
-	deadline swim.Instant // The stage ends at the deadline unless it makes progress.
+	// round counts the times that the waits have begun. Answers of earlier rounds are ignored.
+	round    int
+	isAsking bool
+	askAt    swim.Instant  // askAt is when a pause between questions ends, or zero.
+	pause    time.Duration // pause is how long the node has waited after the latest question in vain.
 
-	// read has the members whose whole list was read since the last ExpectLists, and since they
-	// last lacked the maps.
-	read        map[swim.ID]bool
-	expectsList bool
-	// source is the member whose list is needed. It is zero in a new cluster, where no member knows
-	// more.
-	source     swim.ID
-	mostActive int          // mostActive is the greatest number of active members so far.
-	askAt      swim.Instant // askAt is when to ask the source for its list.
-	asked      int          // asked counts the requests for the list.
-
-	missing []swim.Member[swim.ID] // missing has the members whose metadata is awaited.
+	missing  []swim.Member[swim.ID] // missing has the members whose tags are awaited.
+	askedFor int                    // askedFor is how many were missing at the latest question.
+	// giveUpAt is when the tags will have made no progress for syncPatience.
+	giveUpAt swim.Instant
 }
 
 const (
-	// syncPatience is how long a stage may be without progress. A node that gets no large packets
-	// or no streams can do most of its work, so it has to become ready in the end.
+	// syncPatience is how long the node looks for tags that its source lacks too.
 	syncPatience = 10 * time.Second
-	// maxLists limits memberSync.read, apart from the source.
-	maxLists = 64
+	// firstQuestionPause follows the first question in vain. Later pauses double.
+	firstQuestionPause = 25 * time.Millisecond
 )
 
-// ExpectLists begins to note whose lists are read. It must precede the first question to a seed.
-func (m *Machine) ExpectLists() {
-	m.members.read = make(map[swim.ID]bool)
-	m.members.expectsList = true
+// begin forgets what earlier waits have found.
+func (s *memberSync) begin() { *s = memberSync{round: s.round + 1} }
+
+// useSource names a member whose maps count, unless the list has come from such a member already.
+func (s *memberSync) useSource(source swim.ID) {
+	if !s.hasList && source != s.source {
+		s.begin()
+		s.source = source
+	}
 }
 
-// begin prepares for another wait. The lists that were read since the latest call of ExpectLists
-// still count.
-func (s *memberSync) begin() {
-	s.missing = nil
-	s.expectsList = true
+// NoteAnswer takes the outcome of a question, after the node has taken what the answer had.
+func (m *Machine) NoteAnswer(q Question, isAnswered bool, now swim.Instant) {
+	s := &m.members
+	if q.round != s.round {
+		return
+	}
+	s.isAsking = false
+	switch {
+	case !isAnswered:
+		m.pauseQuestions(now)
+	case q.ForTags:
+		m.noteTagsAnswer(now)
+	default:
+		m.noteListAnswer(now)
+	}
 }
 
-// HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
-func (m *Machine) HandlePacket(packet link.Packet, now swim.Instant, handle func() error) error {
-	page, isPage := m.members.pageOf(packet)
-	if err := handle(); err != nil {
-		return err
+// pauseQuestions delays the next question. The pauses grow to a round trip and not to a period,
+// because the node is of no use meanwhile, and it asks only one question at a time.
+func (m *Machine) pauseQuestions(now swim.Instant) {
+	s := &m.members
+	s.pause = min(max(2*s.pause, firstQuestionPause), m.cfg.Core.Config().RoundTrip)
+	s.askAt = now.Add(s.pause)
+}
+
+// noteListAnswer ends the wait for the list, unless a substitute has named a still older member.
+func (m *Machine) noteListAnswer(now swim.Instant) {
+	s := &m.members
+	if s.isSubstitute && m.knowsOlderThan(s.source, now) {
+		s.source = m.oldestMembers(now)[0]
+		return
 	}
-	if isPage {
-		m.members.notePage(page)
+	s.hasList = true
+}
+
+// askIfDue asks the source, unless a question is open or was just in vain. The oldest member takes
+// the place of a source that is gone.
+func (m *Machine) askIfDue(forTags bool, now swim.Instant) {
+	s := &m.members
+	if s.isAsking || now < s.askAt {
+		return
 	}
-	if packet.Is(swim.MessageFeed) {
-		m.members.noteFeed(packet.From, now)
+	if !loop.IsActive(m.cfg.Core, s.source) {
+		oldest := m.oldestMembers(now)
+		if len(oldest) == 0 {
+			m.pauseQuestions(now)
+			return
+		}
+		s.source = oldest[0]
+		s.isSubstitute = true
 	}
-	return nil
+	s.isAsking = true
+	s.askAt = 0
+	m.cfg.Ask(Question{To: s.source, ForTags: forTags, round: s.round})
+}
+
+// nextQuestion returns when time alone may lead to a question.
+func (s *memberSync) nextQuestion() swim.Instant {
+	if s.askAt == 0 {
+		return loop.Never
+	}
+	return s.askAt
+}
+
+// followList asks for the list if that is due, and reports whether the wait for it is over.
+func (m *Machine) followList(now swim.Instant) (isOver bool) {
+	s := &m.members
+	switch {
+	case s.hasList:
+		return true
+	case m.cfg.Core.NumActive() == 0:
+		s.askAt = 0
+		return !m.isDown(s.source) // Otherwise [Machine.startCluster] ends the wait.
+	case s.source != swim.ID{}:
+		m.askIfDue(false, now)
+		return false
+	case m.cfg.Core.Reading():
+		s.askAt = now.Add(m.cfg.Core.Config().RoundTrip) // The core may give up without an input.
+		return false
+	}
+	return true
+}
+
+// awaitMetadata begins the wait for the names and tags of the members that are known now.
+func (m *Machine) awaitMetadata(now swim.Instant) {
+	s := &m.members
+	s.askAt = 0
+	s.pause = 0
+	s.giveUpAt = now.Add(syncPatience)
+	for member := range m.cfg.Core.Known() {
+		if m.cfg.Metadata.IsSeeking(member) {
+			s.missing = append(s.missing, member)
+		}
+	}
+	if len(s.missing) > 0 {
+		m.cfg.Metadata.CopyOnce(s.source)
+	}
+}
+
+// awaitedMember returns a member that is down, and whose list or tags are awaited, or zero.
+func (m *Machine) awaitedMember() swim.ID {
+	s := &m.members
+	if !s.hasList && m.isDown(s.source) {
+		return s.source
+	}
+	for _, member := range s.missing {
+		if m.isDown(member.ID) && m.isAwaited(member) {
+			return member.ID
+		}
+	}
+	return swim.ID{}
 }
 
 // AwaitedMetadata returns a member whose name and tags are missing. The stage must be
 // AwaitingMetadata.
 func (m *Machine) AwaitedMetadata() swim.ID { return m.members.missing[len(m.members.missing)-1].ID }
 
-// A listPage describes a feed packet, which carries member records and may be the last page of a
-// member list.
-type listPage struct {
-	from       swim.ID
-	isWhole    bool // The feed has the whole list.
-	wasReading bool // The core was reading a list before the feed arrived.
+// isAwaited reports whether the tags of a member are still needed. Those of a member that is down
+// are, because this node may be the one that is cut off.
+func (m *Machine) isAwaited(member swim.Member[swim.ID]) bool {
+	return m.cfg.Metadata.IsSeeking(member) || (m.isDown(member.ID) && m.cfg.Metadata.Lacks(member))
 }
 
-// pageOf returns the page in a packet that the core is about to handle. The answer to an
-// introduction is a feed too, but has no room for the list.
-//
-// TODO: Tell that answer from a whole list. A node with several seeds also ignores the list of a
-// seed that another has just named, and waits half a second if it then copies that seed's maps.
-func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
-	if !s.expectsList || !packet.Is(swim.MessageFeed) || (loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From)) {
-		return listPage{}, false
-	}
-	if s.core.Reading() {
-		return listPage{from: packet.From, wasReading: true}, true
-	}
-	var feed swim.Packet[swim.ID]
-	codec := swim.Compact()
-	err := codec.Parse(packet.Data, &feed)
-	// A random sample has page 0 too. But a member marks a list as whole only if it fits at the
-	// largest size of a record.
-	isWhole := feed.Header.Page == 0 && codec.MaxHeader()+len(feed.Updates)*codec.MaxUpdate() <= s.core.Config().MaxPacket
-	return listPage{from: packet.From, isWhole: isWhole}, err == nil
-}
-
-func (s *memberSync) notePage(page listPage) {
-	isLast := !s.core.Reading() && (page.isWhole || page.wasReading)
-	if isLast && (len(s.read) < maxLists || page.from == s.source) {
-		s.read[page.from] = true
-	}
-}
-
-// noteFeed delays the next request until the source can answer it. A member sends an address only
-// one feed in half a period (rule 9.4), and the answer to an introduction counts too. The delay is
-// at most a round trip, because the source's period may be much shorter than this node's.
-func (s *memberSync) noteFeed(from swim.ID, now swim.Instant) {
-	if from != s.source {
-		return
-	}
-	cfg := s.core.Config()
-	s.askAt = max(s.askAt, now.Add(min(cfg.Period/2, cfg.RoundTrip)))
-}
-
-// awaitList begins the wait for the list of the member from which the maps have come, which may be
-// zero.
-func (s *memberSync) awaitList(source swim.ID, now swim.Instant) {
-	s.source = source
-	s.mostActive = 0
-	s.asked = 0
-	s.deadline = now.Add(syncPatience)
-	s.postpone(now) // The source's list or the seed's list may already be on its way.
-}
-
-// awaitMetadata begins the wait for the names and tags of the members that are known now.
-func (s *memberSync) awaitMetadata(now swim.Instant) {
-	s.expectsList = false
-	s.deadline = now.Add(syncPatience)
-	s.missing = make([]swim.Member[swim.ID], 0, s.core.NumActive())
-	for m := range s.core.Known() {
-		if s.metadata.Lacks(m) {
-			s.missing = append(s.missing, m)
-		}
-	}
-	if len(s.missing) > 0 {
-		s.metadata.CopyOnce(s.source)
-	}
-}
-
-// followList asks for the list if that is due, and reports whether the wait for it is over.
-func (s *memberSync) followList(now swim.Instant) (isOver bool) {
-	active := s.core.NumActive()
-	if active > s.mostActive {
-		s.mostActive = active
-		s.deadline = now.Add(syncPatience)
+// followMetadata asks for the missing names and tags if that is due, and reports whether the wait
+// for them is over. It runs in every turn of the loop, so it looks at the whole list only around a
+// question.
+func (m *Machine) followMetadata(now swim.Instant) (isOver bool) {
+	s := &m.members
+	for len(s.missing) > 0 && !m.isAwaited(s.missing[len(s.missing)-1]) {
+		s.missing = s.missing[:len(s.missing)-1]
+		s.giveUpAt = now.Add(syncPatience)
 	}
 	switch {
-	case s.read[s.source] || active == 0 || now >= s.deadline:
+	case len(s.missing) == 0:
 		return true
-	case s.core.Reading():
-		s.postpone(now)
-	case s.source == swim.ID{}:
-		return true
-	case now >= s.askAt:
-		s.ask()
-		s.postpone(now)
+	case s.isAsking || now < s.askAt:
+	case m.cfg.Metadata.IsFetching() || m.cfg.Core.NumActive() == 0:
+		s.askAt = 0 // The end of that fetch, or the next member, is an input.
+	default:
+		m.dropArrivedTags(now)
+		s.askedFor = len(s.missing)
+		m.askIfDue(true, now)
 	}
 	return false
 }
 
-// postpone schedules the next request for the member list. The delay doubles each time, so a slow
-// source gets few requests.
-func (s *memberSync) postpone(now swim.Instant) {
-	s.askAt = now.Add(s.core.Config().RoundTrip << min(s.asked, 8))
-}
-
-// ask asks the source for its list, every other time over a stream in case datagrams do not arrive.
-// If the source is gone, another member takes its place.
-func (s *memberSync) ask() {
-	if !loop.IsActive(s.core, s.source) {
-		for m := range s.core.Active() {
-			if s.core.Reached(m.ID) {
-				s.source = m.ID
-				break
-			}
-		}
-	}
-	s.askForList(s.source, s.asked%2 == 1)
-	s.asked++
-}
-
-// followMetadata reports whether the wait for names and tags is over. It runs in every turn of the
-// loop, so it looks at the whole list only at the deadline.
-func (s *memberSync) followMetadata(now swim.Instant) (isOver bool) {
+func (m *Machine) dropArrivedTags(now swim.Instant) {
+	s := &m.members
 	before := len(s.missing)
-	for len(s.missing) > 0 && !s.metadata.Lacks(s.missing[len(s.missing)-1]) {
-		s.missing = s.missing[:len(s.missing)-1]
-	}
-	if now >= s.deadline {
-		s.missing = slices.DeleteFunc(s.missing, func(m swim.Member[swim.ID]) bool { return !s.metadata.Lacks(m) })
-	}
+	s.missing = slices.DeleteFunc(s.missing, func(member swim.Member[swim.ID]) bool { return !m.isAwaited(member) })
 	if len(s.missing) < before {
-		s.deadline = now.Add(syncPatience)
+		s.giveUpAt = now.Add(syncPatience)
 	}
-	return len(s.missing) == 0 || now >= s.deadline
+}
+
+// noteTagsAnswer gives up the tags that the source lacks too. Those of active members may still be
+// on their way to it, so they get some time.
+func (m *Machine) noteTagsAnswer(now swim.Instant) {
+	s := &m.members
+	m.dropArrivedTags(now)
+	switch {
+	case len(s.missing) < s.askedFor: // The answer may have been full.
+	case now >= s.giveUpAt:
+		s.missing = nil
+	default:
+		s.missing = slices.DeleteFunc(s.missing, func(member swim.Member[swim.ID]) bool { return m.isDown(member.ID) })
+		m.pauseQuestions(now)
+	}
 }

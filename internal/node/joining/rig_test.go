@@ -69,11 +69,18 @@ type rig struct {
 	isLooking, haveRefused                bool
 	lacksTags, isAbsent                   map[swim.ID]bool
 
+	// answers has the members that answer a question for their list at once.
+	answers map[swim.ID]bool
+	// open has the questions that wait for their outcomes, the oldest first.
+	open       []Question
+	isFetching bool
+
 	outputs []string
 }
 
 func newRig(t *testing.T, cfg Config) *rig {
 	r := &rig{t: t, core: &records{}, now: start, lacksTags: make(map[swim.ID]bool), isAbsent: make(map[swim.ID]bool)}
+	r.answers = make(map[swim.ID]bool)
 	cfg.Core, cfg.Seeds, cfg.Metadata, cfg.FirstWaitEnds = r.core, r, r, start.Add(seedTime)
 	cfg.IsAbsent = func(id swim.ID) bool { return r.isAbsent[id] }
 	cfg.ListsOthers = func() bool {
@@ -81,8 +88,13 @@ func newRig(t *testing.T, cfg Config) *rig {
 	}
 	cfg.CopyMaps = func(id swim.ID) { r.record("copy %s again", nameOf(id)) }
 	cfg.GaveUp = func(id swim.ID) { r.record("give up %s", nameOf(id)) }
-	cfg.AskForList = func(to swim.ID, byStream bool) {
-		r.record("ask %s by %s at %v", nameOf(to), map[bool]string{false: "datagram", true: "stream"}[byStream], r.now.Sub(start))
+	cfg.Ask = func(q Question) {
+		r.open = append(r.open, q)
+		if q.ForTags {
+			r.record("ask %s for tags", nameOf(q.To))
+		} else if !r.answers[q.To] {
+			r.record("ask %s", nameOf(q.To))
+		}
 	}
 	r.Machine = New(cfg)
 	return r
@@ -99,7 +111,16 @@ func (r *rig) IsSearching() bool                 { return r.isSearching }
 func (r *rig) IsLooking() bool                   { return r.isLooking }
 func (r *rig) MayHideCluster() bool              { return r.mayHideCluster }
 func (r *rig) Lacks(m swim.Member[swim.ID]) bool { return r.lacksTags[m.ID] }
-func (r *rig) CopyOnce(from swim.ID)             { r.record("fetch tags from %s", nameOf(from)) }
+func (r *rig) IsFetching() bool                  { return r.isFetching }
+
+func (r *rig) IsSeeking(m swim.Member[swim.ID]) bool {
+	return r.Lacks(m) && loop.IsActive(r.core, m.ID)
+}
+
+func (r *rig) CopyOnce(from swim.ID) {
+	r.isFetching = true
+	r.record("fetch tags from %s", nameOf(from))
+}
 
 func (r *rig) LacksAny() bool { return slices.ContainsFunc(r.core.members, r.Lacks) }
 
@@ -140,8 +161,23 @@ func (r *rig) apply(inputs ...input) {
 	for _, in := range inputs {
 		in(r)
 		r.Advance(r.now)
+		if len(r.open) > 0 && !r.open[0].ForTags && r.answers[r.open[0].To] {
+			r.apply(isAnswered)
+		}
 	}
 }
+
+// isAnswered and isInVain end the oldest open question.
+func isAnswered(r *rig) { r.endQuestion(true) }
+func isInVain(r *rig)   { r.endQuestion(false) }
+
+func (r *rig) endQuestion(isAnswered bool) {
+	q := r.open[0]
+	r.open = r.open[1:]
+	r.NoteAnswer(q, isAnswered, r.now)
+}
+
+func fetchEnds(r *rig) { r.isFetching = false }
 
 // after lets time pass, and advances the machine whenever it is due.
 func after(d time.Duration) input {
@@ -198,10 +234,7 @@ func silentSeeds(r *rig) {
 }
 
 func joins(seed swim.ID) input {
-	return func(r *rig) {
-		r.ExpectLists()
-		r.Refresh(seed, r.now)
-	}
+	return func(r *rig) { r.Refresh(seed, r.now) }
 }
 
 func becomes(id swim.ID, state swim.State) input {
@@ -212,12 +245,8 @@ func copied(c Copy) input { return func(r *rig) { r.NoteCopy(c, r.now) } }
 
 func copying(c Copy) input { return func(r *rig) { r.NoteLongCopy(c, r.now) } }
 
-func listOf(id swim.ID) input {
-	return func(r *rig) { r.members.notePage(listPage{from: id, isWhole: true}) }
-}
-
-// feedOf lets a feed arrive that is not the list, such as the answer to an introduction.
-func feedOf(id swim.ID) input { return func(r *rig) { r.members.noteFeed(id, r.now) } }
+// listOf lets a member answer the questions for its list from now on.
+func listOf(id swim.ID) input { return func(r *rig) { r.answers[id] = true } }
 
 func lacksTags(id swim.ID, lacks bool) input { return func(r *rig) { r.lacksTags[id] = lacks } }
 
@@ -233,8 +262,6 @@ func ownCopy(r *rig) { r.NoteOwnCopy() }
 func losesSource(r *rig) { r.apply(ownCopy, hear(ann), becomes(ann, swim.Down), after(seedTime)) }
 
 func forgetsAll(r *rig) { r.core.members = nil }
-
-func askSeeds(r *rig) { r.ExpectLists() }
 
 // searchFinds runs one search among members that have not joined, and records its steps as one
 // output. A member without an outcome answers, and waits for nobody.

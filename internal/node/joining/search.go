@@ -189,7 +189,7 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 		return Step{Action: Stop}
 	case !s.wasWaiting && !s.isWaiting:
 		m.giveUp(m.isDown)
-		m.takeMaps(swim.ID{}, now)
+		m.takeMaps(swim.ID{})
 	case s.passes == maxPasses:
 		s.isLong = true
 	default:

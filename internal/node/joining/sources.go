@@ -34,3 +34,13 @@ func (s sources) lacking(matters func(swim.ID) bool) swim.ID {
 	}
 	return oldest
 }
+
+// hasAny reports whether matches is true of a source, be it copied or not.
+func (s sources) hasAny(matches func(swim.ID) bool) bool {
+	for id := range s {
+		if matches(id) {
+			return true
+		}
+	}
+	return false
+}

@@ -76,7 +76,7 @@ func inputOf(t *testing.T, words []string) []input {
 		"copy joining":   all(copied(Copy{From: id})),
 		"copy alone":     all(copied(Copy{From: id, HasJoined: true, WasAlone: true})),
 		"search":         all(searchFinds(map[swim.ID]Outcome{id: {IsWaiting: true}})),
-		"join":           all(askSeeds, restart),
+		"join":           all(restart),
 	}[command]
 	if !ok {
 		t.Fatalf("there is no command %q", command)

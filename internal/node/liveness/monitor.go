@@ -161,11 +161,14 @@ func (m *Monitor) OnlyStreamsArrive() bool {
 	return m.hasStreamPacket && !m.hasDatagram && m.client.HasSecondWay()
 }
 
-// DivertAnnounce sends an outgoing packet over a stream if it asks a member for its list and only
-// streams arrive. It reports whether it did. The datagram must not be sent as well, because its
-// lost answer would use up the member's rate limit (rule 9.4).
-func (m *Monitor) DivertAnnounce(to swim.ID, packet []byte) bool {
-	if !m.OnlyStreamsArrive() || !m.loop.Core().Reached(to) || !link.ReadPacket(packet).Is(swim.MessageAnnounce) {
+// DivertQuestion sends an outgoing packet over a stream if it asks a member for its list or
+// compares it, and only streams arrive. It reports whether it did. The datagram must not be sent as
+// well, because its lost answer would use up the member's rate limit (rule 9.4).
+func (m *Monitor) DivertQuestion(to swim.ID, packet []byte) bool {
+	if !m.OnlyStreamsArrive() || !m.loop.Core().Reached(to) {
+		return false
+	}
+	if header := link.ReadPacket(packet); !header.Is(swim.MessageAnnounce) && !header.Is(swim.MessageSync) {
 		return false
 	}
 	m.sendPacket(to, slices.Clone(packet), "member list asked for over a stream")
@@ -207,14 +210,10 @@ func (m *Monitor) Run() {
 	}
 }
 
-func (m *Monitor) sendPacket(to swim.ID, packet []byte, logged string) {
-	head := link.AppendMessage(nil, link.KindPacket, m.loop.Core().Self().ID, to)
-	m.SendByStream(to, link.Question{Head: head, Payload: packet}, logged)
-}
-
-// SendByStream sends a packet of the protocol over a single connection, hands the answers to the
+// sendPacket sends a packet of the protocol over a single connection, hands the answers to the
 // core, and logs the outcome.
-func (m *Monitor) SendByStream(to swim.ID, question link.Question, logged string) {
+func (m *Monitor) sendPacket(to swim.ID, packet []byte, logged string) {
+	question := link.Question{Head: link.AppendMessage(nil, link.KindPacket, m.loop.Core().Self().ID, to), Payload: packet}
 	timeout := max(m.loop.Core().Config().Period, m.client.RoundTrips().StreamTime(to))
 	m.stopwatch.cancel(to)
 	m.loop.Go(func() {

@@ -47,6 +47,7 @@ type Core interface {
 	SetSeeds(seeds []swim.ID, rt swim.Runtime[swim.ID]) error
 	Stats() swim.Stats
 	Sync(with swim.ID, rt swim.Runtime[swim.ID]) error
+	Synced(with swim.ID) bool
 	Unanswered(id swim.ID) bool
 	UseConnections(hadHandshake func(with swim.ID, within time.Duration) bool)
 }

@@ -39,7 +39,7 @@ func (s *Store) isDeparture(id swim.ID) bool {
 func (s *Store) SoughtDeparture(learnedBy swim.Instant) (swim.ID, bool) {
 	for _, d := range s.departures {
 		m, _ := s.core.Member(d.id.Addr())
-		if d.learned <= learnedBy && m.ID == d.id && s.Lacks(m) {
+		if d.learned <= learnedBy && m.ID == d.id && s.IsSeeking(m) {
 			return d.id, true
 		}
 	}

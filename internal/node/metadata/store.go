@@ -40,6 +40,7 @@ type Store struct {
 	newUntil   swim.Instant // Until then, this node counts as a newcomer.
 	pushesLeft int
 	fetching   bool // over a stream
+	awaitsSeed bool // The node is active, but no member has answered it yet.
 	hasCopied  bool // A copy of the metadata has begun.
 }
 
@@ -131,9 +132,11 @@ func (s *Store) TakeItems(items []byte) error {
 // Joined sends our metadata to the member that we joined through, which is about to announce us to
 // the cluster.
 func (s *Store) Joined() {
+	s.awaitsSeed = true // Another packet of the seed may have overtaken its feed.
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
 			s.seed = other.ID
+			s.awaitsSeed = false
 			s.newUntil = s.loop.Clock().Add(newcomerTime)
 			s.pushesLeft = maxPushes
 			s.sendOwn(other.ID)
@@ -150,6 +153,9 @@ const newcomerTime = 5 * time.Second
 // Every member that has learned of us in this way tells the cluster, and is then asked for our
 // metadata. Later, the members that we meet are newcomers, which copy it from their seeds.
 func (s *Store) NoteFeed(from swim.ID) {
+	if s.awaitsSeed {
+		s.Joined()
+	}
 	if from == s.informed || s.loop.Clock() >= s.newUntil {
 		return
 	}
@@ -220,6 +226,14 @@ func (s *Store) CopyOnce(from swim.ID) {
 	}
 }
 
+// IsFetching reports whether metadata is being fetched over a stream.
+func (s *Store) IsFetching() bool { return s.fetching }
+
+// AppendWant appends a question for all missing metadata, which [Store.AnswerInOne] answers.
+func (s *Store) AppendWant(b []byte) []byte {
+	return replica.AppendItem(b, s.names.Want(time.Now(), replica.MaxValue))
+}
+
 // AllowCopy lets the next call of CopyOnce fetch again, because the node joins another cluster.
 func (s *Store) AllowCopy() { s.hasCopied = false }
 
@@ -276,6 +290,15 @@ func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
 	}
 	entries, err := s.handleItems(question, 0, replica.MaxBytes)
 	return pack(entries), err
+}
+
+// AnswerInOne is like Answer, but returns only as much as fits into one message.
+func (s *Store) AnswerInOne(question []byte) ([]byte, error) {
+	parts, err := s.Answer(question)
+	if len(parts) == 0 {
+		return nil, err
+	}
+	return parts[0], err
 }
 
 // pack joins items into parts that fit into a message.
@@ -341,9 +364,14 @@ func (s *Store) FollowSelf() bool {
 // Of returns the latest metadata of a member that we have.
 func (s *Store) Of(id swim.ID) Encoded { return Encoded(s.names.Get(ownerOf(id))) }
 
-// Lacks reports whether we lack the metadata that a member has announced, and still look for it.
+// Lacks reports whether we lack the metadata that a member has announced.
 func (s *Store) Lacks(m swim.Member[swim.ID]) bool {
-	return s.names.Version(ownerOf(m.ID)) < m.Metadata && (s.loop.IsActive(m.ID) || s.isDeparture(m.ID))
+	return s.names.Version(ownerOf(m.ID)) < m.Metadata
+}
+
+// IsSeeking reports whether we lack the metadata that a member has announced, and still look for it.
+func (s *Store) IsSeeking(m swim.Member[swim.ID]) bool {
+	return s.Lacks(m) && (s.loop.IsActive(m.ID) || s.isDeparture(m.ID))
 }
 
 // LacksAny reports whether we still look for the metadata of some member.

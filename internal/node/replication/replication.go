@@ -83,8 +83,8 @@ func (all Members) anyDown() bool {
 	return false
 }
 
-// The first byte of a request selects its handler. The value after the last one here is taken by
-// package absence.
+// The first byte of a request selects its handler. Packages absence and readiness take the values
+// after these.
 const (
 	forMaps byte = iota + 1
 	forBroadcasts

@@ -42,7 +42,7 @@ func readResult(result []byte) ([]byte, error) {
 	case result[0] == resultAnswered:
 		return result[1:], nil
 	}
-	return nil, errFailed
+	return nil, ErrRefused
 }
 
 // findRelay makes a call through the preferred relay, and also through a random one as soon as the

@@ -37,7 +37,7 @@ func staySilent(ctx context.Context) error {
 	return errSilent
 }
 
-func refuse(context.Context) error { return errFailed }
+func refuse(context.Context) error { return ErrRefused }
 
 func wantCallThrough(t *testing.T, c *Endpoint, relay int, within time.Duration) {
 	t.Helper()

@@ -23,10 +23,12 @@ const MaxSize = 2 << 20
 // MinRoom is the smallest valid value of [Config].Room.
 const MinRoom = 2 * pieceHead
 
+// ErrRefused means that a call has arrived, and that the member does not answer such a question.
+var ErrRefused = errors.New("the call was refused")
+
 var (
 	errUnknown   = errors.New("the member was not greeted")
 	errSilent    = errors.New("no answer")
-	errFailed    = errors.New("the call was refused")
 	errMalformed = errors.New("malformed call")
 	errBusy      = errors.New("too many calls")
 )
@@ -181,7 +183,7 @@ func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.
 			return o
 		case ctx.Err() != nil:
 			return outcome{err: context.Cause(ctx)}
-		case errors.Is(o.err, errFailed) && w != byRelay: // The call arrived, so another way would have the same result.
+		case errors.Is(o.err, ErrRefused) && w != byRelay: // The call arrived, so another way would have the same result.
 			return o
 		}
 		if stalled, ok := ctx.Value(stalledKey{}).(func()); ok && !errors.Is(o.err, errors.ErrUnsupported) {
