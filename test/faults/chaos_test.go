@@ -137,6 +137,7 @@ func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 	defer c.close()
 	defer c.report(t, seed, *oneSeed != 0)
 	c.settle()
+	c.eventually(60, c.checkIntroductions)
 	count := 6 + plan.IntN(14)
 	if c.isSlow() {
 		count = 6

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,18 +19,20 @@ const day = 24 * time.Hour
 // A cluster is the state of a run. One goroutine takes its steps.
 type cluster struct {
 	*history
-	t         *testing.T
-	rand      *rand.Rand
-	network   *network
-	transport *transport
-	period    time.Duration
-	isRelayed bool // the members relay; a small cluster then has a narrow tree
-	keys      []selkie.Key
+	t          *testing.T
+	rand       *rand.Rand
+	network    *network
+	transport  *transport
+	period     time.Duration
+	isRelayed  bool // the members relay; a small cluster then has a narrow tree
+	identities identityKind
+	keys       []selkie.Key
 	// forgetAfter replaces the default of the protocol unless it is zero.
-	forgetAfter time.Duration
-	addresses   byte     // how many new ones hosts have got
-	buried      sync.Map // the addresses of members that have long been dead
-	unpowered   sync.Map // the addresses of the machines that stay off after a power cut
+	forgetAfter  time.Duration
+	addresses    byte     // how many new ones hosts have got
+	buried       sync.Map // the addresses of members that have long been dead
+	reportedDown sync.Map // the identities that some member has reported down
+	unpowered    sync.Map // the addresses of the machines that stay off after a power cut
 	// hosts[0] never loses its copy of the maps, so what has settled once must stay.
 	hosts []*host
 
@@ -70,13 +71,14 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	if drawIsLarge(extras) {
 		c.period, c.isRelayed, size = time.Second, true, largeSize
 	}
-	if r.IntN(2) == 0 {
+	c.identities = identityKindOf(seed)
+	if r.IntN(2) == 0 && !c.identities.isPlain {
 		c.keys = []selkie.Key{selkie.NewKey()}
 	}
 	hasDisks, isMixed := r.IntN(4) > 0, r.IntN(6) == 0 && c.transport.hasUDP()
 	var noStreams []string
 	for i := range size {
-		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
+		at := c.identities.address(byte(1+i), false)
 		m := &host{name: hostName(i), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
 		if c.isRelayed {
 			m.zone = zoneOf(seed, i)
@@ -89,8 +91,8 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		}
 		c.hosts = append(c.hosts, m)
 	}
-	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v",
-		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed)
+	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v, %+v",
+		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed, c.identities)
 	c.leases = c.drawLeases(extras)
 	if !c.isSlow() && extras.IntN(2) == 0 {
 		c.forgetAfter = shortMemory

@@ -12,7 +12,7 @@
 // bytes, dials and time of a workload are bounded too.
 //
 // Most clusters have two to nine members. One in 40 has 50, and relays in the real tree. One in
-// four holds leases.
+// four holds leases. About a third are on IPv6, and half of those have neither names nor keys.
 //
 //	go test ./test/faults -first 1000 -seeds 500
 //	go test ./test/faults -transport tls -seeds 500

@@ -18,7 +18,7 @@ func noInterfaces() ([]localaddr.Interface, error) { return nil, nil }
 // renumber gives a host an address that none has had.
 func (c *cluster) renumber(h *host) {
 	c.addresses++
-	next := netip.AddrPortFrom(netip.AddrFrom4([4]byte{198, 51, 100, c.addresses}), h.addr.Port())
+	next := c.identities.address(c.addresses, true)
 	c.note("", "%s moves from %v to %v", h.name, h.addr, next)
 	c.network.Host(h.addr).PowerOff()
 	h.addr = next

@@ -179,7 +179,7 @@ func checkCandidates(running []*process, service string) *violation {
 // zoneOfOwner gives a member without a zone one of its own.
 func zoneOfOwner(m selkie.Member) string {
 	zone, _ := m.Tag("zone")
-	return cmp.Or(zone, m.Name())
+	return cmp.Or(zone, m.Addr().String())
 }
 
 func idsOf(members []selkie.Member) (ids []selkie.ID) {

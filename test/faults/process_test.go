@@ -79,6 +79,9 @@ func (c *cluster) config(h *host, s socket) selkie.Config {
 		Name: h.name, Keys: c.keys, DataDir: h.dir, Transport: transport,
 		Merge: map[string]selkie.MergeFunc{mergedMap: func(_ string, a, b []byte) []byte { return union(a, b) }},
 	}
+	if c.identities.isPlain && c.leases == nil { // Voters need names.
+		cfg.Name = ""
+	}
 	if h.zone != "" {
 		cfg.Tags = map[string]string{"zone": h.zone}
 	}
@@ -93,9 +96,13 @@ func (c *cluster) config(h *host, s socket) selkie.Config {
 	}
 	cfg.Protocol.ForgetAfter = c.forgetAfter
 	if h.followsAddress {
-		cfg.Advertise = nodetest.AnySubnet
+		cfg.Advertise = c.identities.anySubnet()
 	}
-	for _, other := range c.hosts[:min(len(c.hosts), mostBusy)] {
+	seeds := c.hosts[:min(len(c.hosts), mostBusy)]
+	if c.identities.isPlain && h.starts == 1 {
+		seeds = c.hosts[:1] // The members then have to introduce themselves to each other.
+	}
+	for _, other := range seeds {
 		if other != h {
 			cfg.Seeds = append(cfg.Seeds, other.addr.String())
 		}
@@ -120,11 +127,13 @@ func (c *cluster) start(h *host) *process {
 		s = p.socket
 	}
 	ctx := testhook.With(c.t.Context(), hooks)
+	elders := c.elders()
 	var err error
 	p.Node, err = selkie.Start(ctx, c.config(h, s))
 	c.note("", "%v Start: %v", p, err)
 	c.must(err)
 	h.process = p
+	go c.checkFirstView(ctx, p, elders)
 	c.receive(p)
 	p.watcher.start(ctx, p, c.history)
 	c.followOwners(ctx, p)
@@ -133,6 +142,9 @@ func (c *cluster) start(h *host) *process {
 		for e := range p.Watch(ctx) {
 			c.checkEvent(p, e)
 			c.checkUnpowered(p, e)
+			if e.Kind == selkie.EventDown {
+				c.reportedDown.Store(e.Member.ID, true)
+			}
 			if e.Kind == selkie.EventDown && c.isCalm.Load() {
 				c.fail("", "%v declares %v down without a fault", p, e.Member)
 			}

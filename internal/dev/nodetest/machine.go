@@ -72,7 +72,11 @@ type Wildcard struct{ machine *Machine }
 
 // LocalAddr implements [selkie.Transport].
 func (w *Wildcard) LocalAddr() netip.AddrPort {
-	return netip.AddrPortFrom(netip.IPv4Unspecified(), w.machine.Socket().LocalAddr().Port())
+	at := w.machine.Socket().LocalAddr()
+	if at.Addr().Is6() {
+		return netip.AddrPortFrom(netip.IPv6Unspecified(), at.Port())
+	}
+	return netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())
 }
 
 // ReadFrom implements [selkie.Transport].
