@@ -22,17 +22,19 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // not wait: see [Node.WaitReady].
 //
 // A node that joins a cluster is ready when it lists the members of the cluster with their names
-// and tags, has copied the maps, and has received something at its advertised address. It stops
-// waiting for the list, and for names and tags, if ten seconds pass without progress. If the member
+// and tags, has copied the maps, and has received something at its advertised address. If the member
 // that has the maps goes down during the copy, the node waits until that member returns or is
 // forgotten.
 //
-// A node that finds no member with maps starts a new cluster, alone or together with other new
-// nodes. By default it does so when each address of each seed has refused a stream, was not found,
-// or was silent for ten seconds. Other errors of a lookup count as silence.
-// [Config.StrictBootstrap] demands proof instead. If a seed accepts streams but does not let the
-// node join, the two differ in encryption key, cluster name or version, and the node is not ready.
-// Neither is a node on loopback whose seed is on another machine.
+// A node that finds nobody starts a new cluster only if its seeds show that none exists: they list
+// the node itself, and each other seed refuses connections or has a name that does not exist. A
+// node without seeds starts one at once. So does a node with saved maps, once its seeds have had ten
+// seconds. New nodes that meet start a cluster together, unless most of their seeds are silent.
+// [Config.StrictBootstrap] demands more.
+//
+// If a seed accepts streams but does not let the node join, the two differ in encryption key,
+// cluster name or version, and the node is not ready. Neither is a node on loopback whose seed is on
+// another machine.
 //
 // Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable],
 // has a certificate that it would refuse itself, or shares the port of a server that is not
@@ -47,8 +49,8 @@ func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 // A node knows its cluster once it has joined it, or has proof that it is the first member. That is
 // so if it has neither other seeds nor saved members, or if it is one of its seeds and all others
 // refuse it. Without [Config.StrictBootstrap], it then waits ten seconds for a call from any other
-// member. A node that has merely given up on its seeds is [Node.Ready], but does not know its
-// cluster. The same holds for a restarted node that loses the other members before it has caught
+// member. A node with saved maps that has given up on its seeds is [Node.Ready], but does not know
+// its cluster. The same holds for a restarted node that loses the other members before it has caught
 // up with them, until it meets a member or [Node.Remove] has removed all that are down. A node
 // that is cut off later still knows its cluster, and one that has left does not.
 func (n *Node) KnowsCluster() error {
@@ -77,6 +79,17 @@ func (n *Node) WaitReady(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", why, err)
 	}
 	return nil
+}
+
+// awaitFirstSnapshot waits until a watcher may be told what a map has. A node without saved maps
+// also waits for the seconds in which its cluster may still call, because a program may take an
+// empty map as the reason to write its defaults.
+func (n *Node) awaitFirstSnapshot(ctx context.Context) error {
+	err := n.WaitReady(ctx)
+	if err != nil || n.maps.wereSaved || !n.insight().IsAboutToKnow {
+		return err
+	}
+	return n.loop.Await(ctx, func() bool { return !n.readiness.IsAboutToKnow() })
 }
 
 // isClosed reports whether Close was called. Checking an error is not enough, because the cause of

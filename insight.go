@@ -45,6 +45,8 @@ func (i nodeInsight) WriteInBatch(name, key string, value []byte) error {
 	return i.node.maps.write(name, key, value, replica.ReservedBurst)
 }
 
+func (i nodeInsight) AwaitKept(ctx context.Context) error { return i.node.awaitKept(ctx) }
+
 func (i nodeInsight) Problems() []concern.Problem { return i.node.problems.Current(time.Now()) }
 
 func (i nodeInsight) FruitlessSeeds() (text string) {
@@ -115,7 +117,7 @@ func (n *Node) report() insight.Report {
 	switch {
 	case uninformed != nil && n.readiness.HasMembersEarly():
 		r.Knowledge = insight.Copying
-	case uninformed != nil:
+	case uninformed != nil && !n.readiness.HasFoundNobody():
 		r.Knowledge = insight.None
 	case r.Why != nil:
 		r.Knowledge = insight.Partial

@@ -1,7 +1,6 @@
 package selkie
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,51 +90,6 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 	}
 }
 
-// Sync waits until all writes that this node has made to its maps are on its disk, if it has a
-// [Config.DataDir], and at another member, if there is an active one. If Sync returns nil, the
-// writes survive a crash of this node or, with a DataDir, a crash of all members. A node that is
-// not [Node.Ready] does not count as alone. Values of a map in [Config.Merge] need a member that
-// also has that map's merge function.
-//
-// Sync makes writes durable, not visible everywhere. Other members may still read the old value,
-// including the next holder of a lease, so a lease does not make a map consistent. Use the lease's
-// fencing token as a unique, growing number, make the work safe to repeat, or keep the data in a
-// database that checks the token.
-//
-// If the disk fails, the error has the reason. If the context ends before a member has confirmed
-// the writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before
-// the call always gives that error.
-func (n *Node) Sync(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", ErrUnconfirmed, context.Cause(ctx))
-	}
-	ctx, cancel := n.loop.UntilClosed(ctx)
-	defer cancel()
-	last := n.maps.replicated.Hurry()
-	if err := n.storage.SyncMaps(ctx); err != nil {
-		return err
-	}
-	for {
-		notReady := n.Ready() // Ready goes first, or a join after Sync would make the node seem ready and alone.
-		isConfirmed, err := n.maps.replicated.Sync(ctx, last)
-		switch {
-		case n.isClosed():
-			return ErrClosed
-		case err != nil:
-			return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
-		case isConfirmed || (notReady == nil && n.Ready() == nil):
-			return nil
-		case !n.Self().State.Active():
-			return errors.Join(ErrUnconfirmed, notReady)
-		}
-		err = n.loop.Await(ctx, func() bool { return n.core.NumActive() > 0 || !n.core.Self().Active() || n.readiness.IsReady() })
-		err = cmp.Or(err, context.Cause(ctx))
-		if err != nil {
-			return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
-		}
-	}
-}
-
 // handOver waits until other members have our pending writes, broadcasts and answers, but no longer
 // than most. It reserves a quarter of the context's remaining time for announcing the departure.
 func (n *Node) handOver(ctx context.Context, most time.Duration) error {
@@ -153,6 +107,7 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	if err := replication.AwaitJoinedOrSent(ctx, n.maps.replicated, n.broadcasts); err != nil {
 		return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
 	}
+	n.findHeir(ctx)
 	var mapsErr, broadcastsErr error
 	var all sync.WaitGroup
 	all.Go(func() { mapsErr = n.maps.replicated.HandOver(ctx) })
@@ -166,4 +121,24 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return nil
+}
+
+// findHeir calls the seeds once more if this node has the last copy of the maps, and waits a round
+// trip for an answer. A seed that has just restarted without seeds of its own does not call us.
+func (n *Node) findHeir(ctx context.Context) {
+	if n.maps.replicated.Status().Matches(0) {
+		return
+	}
+	var patience time.Duration
+	n.loop.DoIfOpen(func() {
+		if n.core.NumActive() == 0 && n.discovery.CallSeeds() {
+			patience = n.core.Config().RoundTrip
+		}
+	})
+	if patience == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	_ = n.loop.Await(ctx, func() bool { return n.core.NumActive() > 0 }) // Without an answer, there is no heir.
 }

@@ -99,6 +99,8 @@ func (c *Client) WatchMapBatches(ctx context.Context, name string) iter.Seq2[Bat
 }
 
 // Write sets an entry of a shared map, or deletes it if e.Deleted is set. The key has to be UTF-8.
+// It returns once another member or the agent's disk has the write. If neither has it after ten
+// seconds, the status is 504, and the write is not undone.
 func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 	return c.write(ctx, name, writeOf(e), nil)
 }

@@ -253,7 +253,7 @@ func TestAMemberWhoseSeedsAreSilentIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		alone := w.start(5)
-		assert.Must(t, alone.node.WaitReady(t.Context()))
+		time.Sleep(time.Minute)
 		if alone.Ready() == nil {
 			t.Error("the table claims that nobody is online")
 		}

@@ -121,8 +121,8 @@ func TestAllSurfacesAgreeWhetherAMemberKnowsItsCluster(t *testing.T) {
 		"with a running seed":             {seeds: []string{silent, running}, ready: soon, knows: soon},
 		"with a strict proof":             {seeds: []string{self, refusing}, isStrict: true, ready: soon, knows: soon},
 		"as a seed, if the others refuse": {seeds: []string{self, refusing}, ready: soon, knows: later},
-		"as a seed, beside a silent one":  {seeds: []string{self, refusing, silent}, ready: later, knows: never},
-		"as no seed, if the seeds refuse": {seeds: []string{refusing}, ready: soon, knows: never},
+		"as a seed, beside a silent one":  {seeds: []string{self, refusing, silent}, ready: never, knows: never},
+		"as no seed, if the seeds refuse": {seeds: []string{refusing}, ready: never, knows: never},
 		"strictly, beside a silent seed":  {seeds: []string{self, silent}, isStrict: true, ready: never, knows: never},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestAllSurfacesAgreeWhetherAMemberKnowsItsCluster(t *testing.T) {
 						assert.Equal(t, surface+" after "+at.String(), knows, at >= c.knows)
 					}
 				}
-				if err := s.node.KnowsCluster(); c.ready < c.knows && err != nil && !strings.Contains(err.Error(), "to run alone") {
+				if err := s.node.KnowsCluster(); !c.isStrict && err != nil && !strings.Contains(err.Error(), "to run alone") {
 					t.Errorf("the error does not say how to run alone: %v", err)
 				}
 

@@ -19,9 +19,9 @@ import (
 // These tests back up, restore and write maps while members are missing.
 
 const (
-	rateBackup      = `{"key":"rate","value":"MTAw","value_text":"100"}` + "\n"
-	onlyCopyWarning = "the only copy"
-	missingWarning  = "cannot see may return"
+	rateBackup     = `{"key":"rate","value":"MTAw","value_text":"100"}` + "\n"
+	syncAdvice     = "start one, or remove those that will not return"
+	missingWarning = "cannot see may return"
 )
 
 // A cutCluster is a cluster whose map m has the entry rate=100. The commands go to its first node.
@@ -38,7 +38,7 @@ func inCutCluster(t *testing.T, size int, test func(t *testing.T, c cutCluster))
 		s.mustRun("", "map set m rate 100")
 		time.Sleep(time.Second)
 		test(t, cutCluster{s, network, nodes})
-	})
+	}, func(c *selkie.Config) { c.DataDir = t.TempDir() })
 }
 
 func (c cutCluster) cutOff(i int) {
@@ -59,6 +59,15 @@ func (s *subject) wantSaid(input, line, text string, want bool) {
 	_, said := s.mustRun(input, line)
 	if strings.Contains(said, text) != want {
 		s.t.Errorf("%s says %q; want %q in it: %v", line, said, text, want)
+	}
+}
+
+// wantUnsynced runs a command that must fail because no other member has its writes.
+func (s *subject) wantUnsynced(input, line string) {
+	s.t.Helper()
+	code, _, said := s.runWith(input, strings.Fields(line)...)
+	if code == exit.Done || !strings.Contains(said, syncAdvice) {
+		s.t.Errorf("%s: exit code %d: %s", line, code, said)
 	}
 }
 
@@ -117,7 +126,7 @@ func TestCompleteListingNeedsNobodyAfterAllOthersHaveLeft(t *testing.T) {
 		time.Sleep(time.Second)
 		backup, _ := c.mustRun("", "map list m --complete -o jsonl")
 		assert.Equal(t, "the backup", backup, rateBackup)
-		c.wantSaid("", "map set m k v --sync", onlyCopyWarning, false)
+		c.mustRun("", "map set m k v --sync")
 	})
 }
 
@@ -132,11 +141,7 @@ func TestRestoreThroughACutOffAgentHolds(t *testing.T) {
 				awaitVerdicts()
 
 				backup := rateBackup + `{"key":"mistake","deleted":true}`
-				plan, said := c.mustRun(backup, "map import m --replace -o jsonl")
-				assert.Equal(t, "the changes", plan, "")
-				for _, text := range []string{"added: 0, changed: 0, deleted: 0", missingWarning, onlyCopyWarning} {
-					assert.Equal(t, text+" in "+said, strings.Contains(said, text), true)
-				}
+				c.wantUnsynced(backup, "map import m --replace")
 				c.heal()
 				listing, _ := c.mustRun("", "map list m")
 				assert.Equal(t, "the map after the cut", listing, "rate=100\n")
@@ -160,7 +165,8 @@ func TestImportRewritesKeysOnlyForAReplacementWithoutAMajority(t *testing.T) {
 				c.cutOff(test.cutOff)
 				assert.Must(t, c.nodes[1].Map("m").Set("rate", []byte("200")))
 				awaitVerdicts()
-				c.wantSaid(rateBackup, test.line, missingWarning, true)
+				_, _, said := c.runWith(rateBackup, strings.Fields(test.line)...)
+				assert.Equal(t, missingWarning+" in "+said, strings.Contains(said, missingWarning), true)
 				c.heal()
 				listing, _ := c.mustRun("", "map list m")
 				assert.Equal(t, "the map after the cut", listing, "rate=200\n")
@@ -169,28 +175,30 @@ func TestImportRewritesKeysOnlyForAReplacementWithoutAMajority(t *testing.T) {
 	}
 }
 
-func TestSurvivorOfTwoSyncsAndSaysThatItHasTheOnlyCopy(t *testing.T) {
+func TestSurvivorOfTwoSyncsOnlyOnceTheOtherIsRemoved(t *testing.T) {
 	inCutCluster(t, 2, func(t *testing.T, c cutCluster) {
-		wantWarnings := func(isAlone bool) {
+		lines := []string{"map set m k v --sync", "map delete m k --sync", "map import m -"}
+		wantStatus := func(status int) {
 			t.Helper()
-			for _, line := range []string{"map set m k v --sync", "map delete m k --sync", "map import m -"} {
-				c.wantSaid(rateBackup, line, onlyCopyWarning, isAlone)
-			}
 			for route, body := range map[string]string{"maps/m": `{"key":"k","sync":true}`, "sync": "{}"} {
 				w := httptest.NewRecorder()
 				c.api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://localhost/api/v1/"+route, strings.NewReader(body)))
-				want := map[bool]string{false: `{"synced":true}`, true: `{"synced":true,"only_copy":true}`}[isAlone]
-				assert.Equal(t, route, strings.TrimSpace(w.Body.String()), want)
+				assert.Equal(t, route, w.Code, status)
 			}
 		}
-		wantWarnings(false)
 		c.cutOff(1)
 		awaitVerdicts()
-		wantWarnings(true)
-		c.wantSaid("", "map set m k v", onlyCopyWarning, false)
+		wantStatus(http.StatusGatewayTimeout)
+		for _, line := range lines {
+			c.wantUnsynced(rateBackup, line)
+		}
+		c.mustRun("", "map set m k v")
 
 		c.mustRun("", "remove "+c.nodes[1].Self().Addr().String())
-		wantWarnings(false)
+		wantStatus(http.StatusOK)
+		for _, line := range lines {
+			c.mustRun(rateBackup, line)
+		}
 	})
 }
 

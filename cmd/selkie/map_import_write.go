@@ -115,8 +115,7 @@ func (w *importWriter) writeSingly(ctx context.Context) error {
 			if w.written < len(w.changes)-1 {
 				return writePatiently(func() error { return c.Write(ctx, w.name, e) })
 			}
-			w.clearProgress() // A warning may follow.
-			return writePatiently(func() error { return w.app.writeSynced(ctx, c, w.name, e, w.timeout) })
+			return writePatiently(func() error { return c.WriteSync(ctx, w.name, e, w.timeout) })
 		})
 		if err != nil {
 			return err

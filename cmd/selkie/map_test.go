@@ -1,15 +1,19 @@
 package main
 
 import (
+	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -38,13 +42,24 @@ func TestMapCommandsCarryANameOrSayWhyNot(t *testing.T) {
 	}
 }
 
+// awaitFruitlessSearch waits until the seeds of a node have had their time, and none has answered.
+func awaitFruitlessSearch(t *testing.T, node *selkie.Node) {
+	t.Helper()
+	agenttest.Eventually(t, time.Minute, func() error {
+		if report := insight.Of(node).Report(); report.Knowledge != insight.Partial {
+			return fmt.Errorf("the node is still searching: %w", report.Why)
+		}
+		return nil
+	})
+}
+
 func TestAgentWithoutItsClusterListsWhatItHasAndDeniesNothing(t *testing.T) {
 	conn, err := mem.NewNetwork().Listen(netip.MustParseAddrPort("10.0.0.1:1"))
 	assert.Must(t, err)
 	node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn, Seeds: []string{"10.0.0.2:1"}})
 	assert.Must(t, err)
 	defer node.Close()
-	assert.Must(t, node.WaitReady(t.Context()))
+	awaitFruitlessSearch(t, node)
 	alone, joined := commandsFor(t, admin.New(node, admin.Options{})), commandsFor(t, servedCluster(t))
 	assert.Must(t, node.Map("own").Set("k", nil))
 	for line, want := range map[string]int{"map list": exit.Done, "map list own": exit.Done, "map list m": exit.Failed, "map get m k": exit.Failed} {

@@ -33,7 +33,7 @@ func (a *app) waitCommand() *cobra.Command {
 for both. The agent need not be running yet.
 
 An agent is ready when its /readyz succeeds: it knows the members and has copied the shared
-maps. One that has started a cluster of its own is ready too, so use both flags after a restart.
+maps. One with saved maps that finds nobody is ready too, so use both flags after a restart.
 
 After --timeout the exit code is 1, or 4 if the agent never responded.`,
 		Example: "  selkie wait --ready\n  selkie wait --ready --members 3 --timeout 1m",

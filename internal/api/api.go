@@ -92,8 +92,6 @@ type SyncRequest struct {
 type Written struct {
 	Synced  bool   `json:"synced,omitempty"`
 	Warning string `json:"warning,omitempty"`
-	// OnlyCopy says that a synced write is on no other member, because all others are down.
-	OnlyCopy bool `json:"only_copy,omitempty"`
 }
 
 // KnowTime is how long a read waits at most for a member that is about to know its cluster.

@@ -26,6 +26,8 @@ type Node interface {
 	// WriteInBatch writes an entry of a map, but leaves the end of the burst to single writes. It
 	// keeps the value, and deletes the key if that is nil.
 	WriteInBatch(name, key string, value []byte) error
+	// AwaitKept waits until another member or the disk has the writes so far.
+	AwaitKept(ctx context.Context) error
 	// Problems returns the node's problems with their causes.
 	Problems() []concern.Problem
 	// FruitlessSeeds names the seed sources that give no address, with the reasons.

@@ -107,6 +107,16 @@ func (s *State) Departure(at swim.Addr) (_ swim.Update[swim.ID], ok bool) {
 	return swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: before, State: swim.Left}}, err == nil && before.Addr() != at && s.HasLeft()
 }
 
+// Predecessor returns the identity of the saved node if the node now starts at another address, and
+// otherwise zero.
+func (s *State) Predecessor(at swim.Addr) swim.ID {
+	before, err := swim.NewID(s.Addr, s.Generation)
+	if err != nil || before.Addr() == at {
+		return swim.ID{}
+	}
+	return before
+}
+
 // Records returns the records for a node that starts at an address, without invalid identities. If
 // the saved node was there too, its identity comes first, so that members that look for it find the
 // new one.

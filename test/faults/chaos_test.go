@@ -50,6 +50,7 @@ var steps = []step{
 	{"ordered writes", 40, 0, (*cluster).orderedWrites},
 	{"outrun the rate", 2, 0, (*cluster).outrunRate},
 	{"sync", 40, 10, (*cluster).syncAndCrash},
+	{"answered write", 40, 10, (*cluster).answerAndCrash},
 	{"tags", 40, 10, (*cluster).changeTags},
 	{"services", 60, 10, (*cluster).changeServices},
 	{"weights", 30, 10, (*cluster).changeWeights},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/insight"
 )
 
 var errDiskFull = errors.New("the disk is full")
@@ -167,6 +168,30 @@ func (c *cluster) syncAndCrash() {
 		c.crash(p)
 		c.replaceDisk(p.host, "")
 	}
+}
+
+// answerAndCrash awaits a write as the agent's API does, and then lets the writer crash. Either its
+// disk or another member must have the write.
+func (c *cluster) answerAndCrash() {
+	p := c.anyProcess()
+	if !c.mayStop(p) || c.set(p, c.anyKey(), c.anySize()) != nil {
+		return
+	}
+	answered := c.maps.writes[len(c.maps.writes)-1]
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+	defer cancel()
+	mayKeep := c.hasDisks() || c.hasPeer(p) // The whole cluster answers even without a disk.
+	err := insight.Of(p.Node).AwaitKept(ctx)
+	c.note("", "%v AwaitKept: %v", p, err)
+	if err != nil {
+		if c.isCalm.Load() && c.hasStreams() {
+			c.fail("", "%v cannot answer a write in a calm cluster: %v", p, err)
+		}
+		return
+	}
+	answered.isHandedOver = mayKeep
+	c.crash(p)
+	c.settle()
 }
 
 // idle checks that a node saves changes, not everything. One of two changes may cause a rewrite.

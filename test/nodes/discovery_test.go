@@ -144,14 +144,18 @@ func TestReady(t *testing.T) {
 		"ourselves by another address": {there: nothing, with: func(c *selkie.Config) {
 			c.Seeds, c.Advertise = []string{parttest.Addr(1)}, "10.9.9.9"
 		}},
-		"nobody runs there": {there: nothing, with: nodetest.Seeds(parttest.Addr(0)), after: time.Second, reason: parttest.Addr(0) + ": not running"},
+		"nobody runs there":             {there: nothing, with: nodetest.Seeds(parttest.Addr(0)), after: -1, reason: parttest.Addr(0) + ": not running"},
+		"nobody runs at the other seed": {there: nothing, with: nodetest.Seeds(parttest.Addr(0), parttest.Addr(1)), after: time.Second},
+		"nobody runs at the other seed, and we have another address": {there: nothing, with: func(c *selkie.Config) {
+			c.Seeds, c.Advertise = []string{parttest.Addr(0), parttest.Addr(1)}, "10.9.9.9"
+		}, after: time.Second},
 		"a firewall": {there: func(_ *testing.T, network *mem.Network) {
 			network.CutStream = func(_, _ netip.AddrPort) bool { return true }
-		}, with: nodetest.Seeds(parttest.Addr(0)), after: 10 * time.Second, reason: parttest.Addr(0) + ": not running, or a firewall"},
-		"a source is silent": {there: nothing, with: sources(silent), after: 10 * time.Second, reason: "silent: the lookup is not answered"},
+		}, with: nodetest.Seeds(parttest.Addr(0)), after: -1, reason: parttest.Addr(0) + ": not running, or a firewall"},
+		"a source is silent": {there: nothing, with: sources(silent), after: -1, reason: "silent: the lookup is not answered"},
 		"a source fails": {there: nothing, with: sources(from("list", func() ([]string, error) {
 			return nil, errors.New("no\x1b[2J\ncredentials")
-		})), after: 10 * time.Second, reason: "list: no [2J credentials"},
+		})), after: -1, reason: "list: no [2J credentials"},
 		"a source finds nobody": {there: nothing, with: sources(from("list", func() ([]string, error) { return nil, nil }))},
 		"a member": {there: func(t *testing.T, network *mem.Network) {
 			nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(key))
@@ -182,6 +186,9 @@ func TestReady(t *testing.T) {
 					}
 					time.Sleep(c.after)
 				}
+				if c.after < 0 {
+					time.Sleep(10 * time.Second)
+				}
 				if err := n.Ready(); (err != nil) != (c.after < 0) || err != nil && !strings.Contains(err.Error(), c.reason) {
 					t.Errorf("after %v: %v", c.after, err)
 				}
@@ -210,7 +217,7 @@ func TestNoSeedEndsWithTheFirstMember(t *testing.T) {
 		}
 		stranger.Close()
 		time.Sleep(2 * time.Minute)
-		if err := n.Ready(); err != nil || !strings.Contains(nodetest.ProblemOf(n, selkie.ProblemNoSeed), "not running") {
+		if err := n.Ready(); err == nil || !strings.Contains(nodetest.ProblemOf(n, selkie.ProblemNoSeed), "not running") {
 			t.Errorf("the stranger is gone: %v, %q", err, nodetest.ProblemOf(n, selkie.ProblemNoSeed))
 		}
 		nodetest.Start(t, network, parttest.Addr(2), nodetest.WithKeys(key), nodetest.Seeds(parttest.Addr(1))) // not a seed of ours
@@ -227,7 +234,7 @@ func TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.WithKeys(parttest.KeyA), nodetest.Seeds(parttest.Addr(0)))
+		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.WithKeys(parttest.KeyA), nodetest.Seeds(parttest.Addr(0), parttest.Addr(1)))
 		time.Sleep(time.Minute)
 		nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(parttest.KeyB))
 		time.Sleep(2 * time.Minute)

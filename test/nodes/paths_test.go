@@ -189,7 +189,7 @@ func TestMemberOnLoopbackWithASeedElsewhereIsNotReady(t *testing.T) {
 		network := mem.NewNetwork()
 		cutWhere(network, nodetest.Into(parttest.Addr(0)))
 		far := nodetest.Start(t, network, "127.0.0.1:7946", nodetest.Seeds(parttest.Addr(0)))
-		near := nodetest.Start(t, network, "127.0.0.2:7946", nodetest.Seeds(parttest.Addr(1))) // it refuses, so it is this machine
+		near := nodetest.Start(t, network, "127.0.0.2:7946", nodetest.Seeds(parttest.Addr(1), "127.0.0.2:7946")) // it refuses, so it is this machine
 		time.Sleep(noticeTime)
 		if err := far.Ready(); err == nil || !strings.Contains(err.Error(), "loopback") || !strings.Contains(fmt.Sprint(far.Problems()), "--bind") {
 			t.Errorf("%v, with %v", err, far.Problems())

@@ -84,6 +84,9 @@ func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 		second := nodetest.Start(t, network, parttest.Addr(1), silent)
 		time.Sleep(3 * time.Second)
 		assert.Must(t, first.Close())
+		time.Sleep(time.Minute)
+		assert.Equal(t, "ready beside a silent seed", isReady(second), false)
+		cutWhere(network, func(_, _ netip.AddrPort) bool { return false })
 		nodetest.Settle(t, []*selkie.Node{second}, isReady)
 		assert.Must(t, second.Ready())
 	})
@@ -91,10 +94,18 @@ func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 
 func TestWaitReadyReturnsAtTheMomentOfReadiness(t *testing.T) {
 	t.Parallel()
+	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		cutWhere(network, everyPath)
-		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Protocol.Period = time.Minute })
+		withDisk := func(c *selkie.Config) {
+			c.DataDir = dir
+			c.Protocol.Period = time.Minute
+		}
+		earlier := nodetest.Start(t, network, parttest.Addr(1), withDisk)
+		set(t, earlier.Map("m"), "k", "v")
+		assert.Must(t, earlier.Close())
+		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)), withDisk)
 		began, results := time.Now(), make(chan error)
 		for range 3 {
 			go func() { results <- n.WaitReady(t.Context()) }()

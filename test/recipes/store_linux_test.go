@@ -50,6 +50,9 @@ func BenchmarkBesideEtcd(b *testing.B) {
 		}
 	}
 	for _, variant := range variants {
+		b.Run("small-without-sync/"+variant.name, func(b *testing.B) {
+			measureValue(b, unsyncedStore{startSelkieStore(b, variant, storeServers)}, smallValueSize, 500)
+		})
 		b.Run("64-line-watchers/"+variant.name, func(b *testing.B) {
 			s := startSelkieStore(b, variant, storeServers)
 			measureDelivery(b, s, 64, func() io.ReadCloser { return s.stream("?watch=true") })

@@ -184,6 +184,14 @@ func (s *selkieStore) write(key, value string) {
 	s.call(http.MethodPost, "", fmt.Sprintf(`{"key":%q,"value":%q,"sync":true}`, key, encoded))
 }
 
+// An unsyncedStore makes plain writes, which wait for one other member or the disk.
+type unsyncedStore struct{ *selkieStore }
+
+func (s unsyncedStore) write(key, value string) {
+	encoded := base64.StdEncoding.EncodeToString([]byte(value))
+	s.call(http.MethodPost, "", fmt.Sprintf(`{"key":%q,"value":%q}`, key, encoded))
+}
+
 func (s *selkieStore) read(key string) int64 { return s.call(http.MethodGet, "?key="+key, "") }
 
 func (s *selkieStore) list() int64 { return s.call(http.MethodGet, "", "") }

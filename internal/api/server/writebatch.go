@@ -24,7 +24,6 @@ func (s *Server) postBatch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	result.Synced = req.Sync
-	result.OnlyCopy = req.Sync && s.hasOnlyCopy()
 	Answer(w, result)
 }
 
@@ -61,11 +60,17 @@ func (s *Server) writeBatch(ctx context.Context, name string, req api.BatchReque
 			value = append([]byte{}, e.Value...)
 		}
 		if err := s.insight.WriteInBatch(name, e.Key, value); err != nil {
-			return i, err
+			return i, s.refuseRest(ctx, i, err)
 		}
 	}
-	if req.Sync {
-		err = s.sync(ctx)
+	return len(req.Entries), s.awaitWrites(ctx, req.Sync)
+}
+
+// refuseRest returns the error for a batch of which only some entries were applied. A client
+// resumes after these, so they must be kept first.
+func (s *Server) refuseRest(ctx context.Context, applied int, refusal error) error {
+	if applied == 0 {
+		return refusal
 	}
-	return len(req.Entries), err
+	return cmp.Or(s.awaitWrites(ctx, false), refusal)
 }

@@ -37,7 +37,7 @@ func TestBatchIsAppliedInOrderOrRefusedAsAWhole(t *testing.T) {
 			{`POST maps/batch {"key":"a"}`, "200 {}"},
 		})
 		wantAnswers(t, New(n, Config{ReadOnly: true}), [][2]string{{start + "]}", "403 read-only"}})
-	})
+	}, func(c *selkie.Config) { c.DataDir = t.TempDir() })
 }
 
 func TestBatchLeavesTheEndOfTheBurstToSingleWrites(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 // An address that has not answered is asked again after firstSeedRetry, and after twice that time
 // also over a stream. The interval grows up to maxRetry, or to maxJoinRetry while a call of Join or
-// a strict bootstrap waits.
+// the start of the node waits.
 const (
 	firstSeedRetry = 100 * time.Millisecond // A seed that restarts with us must be found within our grace period.
 	maxJoinRetry   = 4 * time.Second
@@ -56,7 +56,7 @@ func (s *source) round(wait time.Duration) (context.Context, context.CancelFunc)
 
 // later returns the length of the round that follows.
 func (d *Finder) later(s *source, wait time.Duration) time.Duration {
-	if s.joining != nil || d.isBootstrapping() {
+	if s.joining != nil || d.isInAHurry() {
 		return min(2*wait, maxJoinRetry)
 	}
 	return min(2*wait, maxRetry)

@@ -168,7 +168,7 @@ func (d *Finder) askSource(s *source) {
 				d.loop.Go(func() { d.lookUp(s, h) })
 			}
 			d.update(s)
-			if d.isBootstrapping() { // A cached answer may hide our own address, or list members that are gone.
+			if d.isInAHurry() { // A cached answer may hide our own address, or list members that are gone.
 				wait = min(wait, maxJoinRetry)
 			} else if d.isUseful(s) {
 				wait = refreshEvery
@@ -255,6 +255,14 @@ func (d *Finder) AskNow() {
 	for _, s := range d.sources {
 		chans.Signal(s.askNow)
 	}
+}
+
+// CallSeeds announces the node to all seeds at once, and reports whether there are any.
+func (d *Finder) CallSeeds() bool {
+	for _, seed := range d.coreSeeds {
+		d.loop.LogDropped(d.core.Announce(seed, d.out))
+	}
+	return len(d.coreSeeds) > 0
 }
 
 // addresses looks up a "host:port", and returns an identity of generation 0 for each address,

@@ -55,10 +55,10 @@ func (d *Finder) ExplainSilence() string { return d.explain(d.status()) }
 
 // MayHideCluster reports whether the seeds fail to rule out a cluster that the node has not met.
 func (d *Finder) MayHideCluster() bool {
-	return d.lastingSet.LacksProof(d.core.Self().ID.Addr(), d.isFound)
+	return d.lastingSet.LacksProof(d.witness())
 }
 
-// ExplainMissingProof says why a strict bootstrap waits.
+// ExplainMissingProof says why the seeds do not rule out a cluster.
 func (d *Finder) ExplainMissingProof() string {
 	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
 	t := d.missingProof()
@@ -69,7 +69,27 @@ func (d *Finder) ExplainMissingProof() string {
 }
 
 func (d *Finder) missingProof() *seedset.Status {
-	return d.lastingSet.MissingProof(d.core.Self().ID.Addr(), d.isFound)
+	return d.lastingSet.MissingProof(d.witness())
+}
+
+func (d *Finder) witness() seedset.Witness {
+	return seedset.Witness{Self: d.core.Self().ID.Addr(), IsFound: d.isFound, IsStrict: d.cfg.IsStrict}
+}
+
+// AreMostSilent reports whether more than half of the seeds may hide a member.
+func (d *Finder) AreMostSilent() bool { return d.lastingSet.AreMostSilent(d.isFound) }
+
+// ListsNobody reports whether all sources have answered, and with empty lists.
+func (d *Finder) ListsNobody() bool { return d.lastingSet.ListsNobody() }
+
+// hurryTime is for how long after its start a node without the maps asks its seeds often, unless
+// its bootstrap is strict. It ends, because a source may be a paid service.
+const hurryTime = 2 * time.Minute
+
+// isInAHurry reports whether the node is unready until its seeds answer, and asks them often. Any
+// goroutine may call it.
+func (d *Finder) isInAHurry() bool {
+	return !d.cfg.HasMaps() && (d.cfg.IsStrict || time.Since(d.loop.Started()) < hurryTime)
 }
 
 // isBootstrapping reports whether a strict bootstrap has yet to join or start a cluster. Any

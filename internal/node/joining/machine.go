@@ -66,6 +66,10 @@ type Seeds interface {
 	HaveSeedsHadTime() (bool, swim.Instant)
 	// MayHideCluster reports whether the seeds leave it open whether a cluster exists.
 	MayHideCluster() bool
+	// ListsNobody reports whether all sources have answered, and with empty lists.
+	ListsNobody() bool
+	// AreMostSilent reports whether more than half of the seeds may hide a member.
+	AreMostSilent() bool
 }
 
 // Metadata has the names and tags of the members.
@@ -114,7 +118,9 @@ type Machine struct {
 	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It
 	// stays true.
 	seedsHadTime bool
-	seedsDue     swim.Instant // seedsDue is when the seeds time out.
+	// hasLackedProof says that the seeds have kept the node from starting a cluster after their time.
+	hasLackedProof bool
+	seedsDue       swim.Instant // seedsDue is when the seeds time out.
 
 	// hasHeardOlder says that a node which was alone has heard an older member, whose maps it may
 	// copy at rejoinAt.
@@ -178,6 +184,7 @@ func (m *Machine) Restart() {
 	m.refresh = refresh{}
 	m.early = earlyMembers{}
 	m.search.isLong = false
+	m.search.wasOutnumbered = false
 	m.hasOwnCopy = false
 	m.members.begin()
 }
@@ -279,6 +286,7 @@ func (m *Machine) followSeeds() {
 	if !m.seedsHadTime && !m.cfg.IsStrict {
 		m.seedsHadTime, m.seedsDue = m.cfg.Seeds.HaveSeedsHadTime()
 	}
+	m.hasLackedProof = m.hasLackedProof || (m.seedsHadTime && m.LacksProof())
 }
 
 // isAlone reports whether there is no member to copy the maps from. The members of a saved state
@@ -303,8 +311,23 @@ func (m *Machine) mayStartCluster() bool {
 	if m.cfg.IsStrict {
 		return m.standing.HasMaps() || (m.cfg.Seeds.HasHeard() && m.cfg.IsForeign) || !m.cfg.Seeds.MayHideCluster()
 	}
-	return m.seedsHadTime
+	return m.seedsHadTime && !m.LacksProof()
 }
+
+// LacksProof reports whether a node without any copy of the maps has met no member that counts, and
+// its seeds do not show that it is the first. If it were ready, a rolling restart would go on and
+// lose the maps (rule J2).
+func (m *Machine) LacksProof() bool {
+	seeds := m.cfg.Seeds
+	if m.standing.HasMaps() || m.hasOwnCopy || m.cfg.IsForeign || m.hasMetMember() {
+		return false
+	}
+	return seeds.IsLooking() && !seeds.ListsNobody() && seeds.MayHideCluster()
+}
+
+// hasMetMember reports whether the node has heard a member. One that is down has proved nothing,
+// even if its maps were copied, because it was joining too.
+func (m *Machine) hasMetMember() bool { return m.cfg.Seeds.HasHeard() && !m.sources.hasAny(m.isDown) }
 
 // startCluster ends the wait of a node that is alone.
 func (m *Machine) startCluster(now swim.Instant) {

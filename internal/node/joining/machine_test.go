@@ -72,6 +72,42 @@ var transitions = []transition{
 		from: "maps", input: all(after(seedTime)), to: "joined, alone",
 	},
 	{
+		name:  "J2 a node without a copy starts no cluster beside a silent seed",
+		given: all(silentSeeds), from: "maps", input: all(after(time.Hour)), to: "maps",
+	},
+	{
+		name:  "J2 it starts one when the seed refuses",
+		given: all(silentSeeds, after(time.Hour)), from: "maps", input: all(refusingSeeds), to: "joined, alone, awaits a call",
+	},
+	{
+		name:  "J2 a member that was joining too and is down now replaces no proof",
+		given: all(silentSeeds, hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(time.Hour)), to: "maps",
+	},
+	{
+		name:  "J2 an empty list of seeds hides nobody",
+		given: all(silentSeeds, emptyList), from: "maps", input: all(after(seedTime)), to: "joined, alone, silent seeds",
+	},
+	{
+		name:  "J3 new members are not the cluster while most seeds are silent",
+		given: all(mostAreSilent(true), hear(ann)), from: "maps", input: all(searchFinds(nil)), to: "maps",
+		outputs: []string{"search [ann pause pause]"},
+	},
+	{
+		name:  "J3 they ask each other nothing meanwhile",
+		given: all(mostAreSilent(true), hear(ann), searchFinds(nil)), from: "maps", input: all(searchFinds(nil)), to: "maps",
+		outputs: []string{"search []"},
+	},
+	{
+		name:  "J3 they go on when half of the seeds have answered",
+		given: all(mostAreSilent(true), hear(ann), searchFinds(nil)), from: "maps", input: all(mostAreSilent(false), searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ann pause]"},
+	},
+	{
+		name:  "J3 a node with its own copy does not count the silent seeds",
+		given: all(ownCopy, mostAreSilent(true), hear(ann)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ann pause pause]"},
+	},
+	{
 		name:  "J2 a node that knows a member starts no cluster",
 		given: all(hear(ann)), from: "maps", input: all(after(time.Hour)), to: "maps",
 	},
@@ -263,7 +299,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J8 a member that was joining too and is down now proves nothing",
-		given: all(silentSeeds, hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)),
+		given: all(ownCopy, silentSeeds, hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)),
 		to: "joined, alone, silent seeds",
 	},
 	{
@@ -277,11 +313,11 @@ var transitions = []transition{
 	},
 	{
 		name:  "J8 time proves nothing beside a silent seed",
-		given: all(silentSeeds), from: "maps", input: all(after(time.Hour)), to: "joined, alone, silent seeds",
+		given: all(ownCopy, silentSeeds), from: "maps", input: all(after(time.Hour)), to: "joined, alone, silent seeds",
 	},
 	{
 		name:  "J8 the wait for a call begins when the network works",
-		given: all(silentSeeds, after(time.Hour), refusingSeeds, after(callTime-time.Millisecond)), from: "joined, alone, awaits a call",
+		given: all(ownCopy, silentSeeds, after(time.Hour), refusingSeeds, after(callTime-time.Millisecond)), from: "joined, alone, awaits a call",
 		input: all(after(time.Millisecond)), to: "joined, alone",
 	},
 	{
@@ -314,7 +350,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J9 a node that loses its only source no longer knows its cluster",
-		given: all(silentSeeds, after(seedTime), hear(ben)), from: "joined, alone, catching up",
+		given: all(ownCopy, silentSeeds, after(seedTime), hear(ben)), from: "joined, alone, catching up",
 		input: all(becomes(ben, swim.Down)), to: "joined, alone, silent seeds",
 	},
 	{

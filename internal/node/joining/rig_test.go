@@ -66,6 +66,7 @@ type rig struct {
 	now  swim.Instant
 
 	hasHeard, isSearching, mayHideCluster bool
+	listsNobody, areMostSilent            bool
 	isLooking, haveRefused                bool
 	lacksTags, isAbsent                   map[swim.ID]bool
 
@@ -111,6 +112,8 @@ func (r *rig) IsSearching() bool                 { return r.isSearching }
 func (r *rig) IsLooking() bool                   { return r.isLooking }
 func (r *rig) MayHideCluster() bool              { return r.mayHideCluster }
 func (r *rig) Lacks(m swim.Member[swim.ID]) bool { return r.lacksTags[m.ID] }
+func (r *rig) ListsNobody() bool                 { return r.listsNobody }
+func (r *rig) AreMostSilent() bool               { return r.areMostSilent }
 func (r *rig) IsFetching() bool                  { return r.isFetching }
 
 func (r *rig) IsSeeking(m swim.Member[swim.ID]) bool {
@@ -232,6 +235,10 @@ func silentSeeds(r *rig) {
 	r.isLooking = true
 	r.mayHideCluster = true
 }
+
+func emptyList(r *rig) { r.listsNobody = true }
+
+func mostAreSilent(are bool) input { return func(r *rig) { r.areMostSilent = are } }
 
 func joins(seed swim.ID) input {
 	return func(r *rig) { r.Refresh(seed, r.now) }

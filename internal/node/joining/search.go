@@ -69,6 +69,8 @@ type search struct {
 	// isLong says that all passes of an earlier search have found somebody waiting. That may last
 	// for hours, so a search then begins by asking only the awaited member.
 	isLong bool
+	// wasOutnumbered says that only the silence of most seeds has kept the passes from ending.
+	wasOutnumbered bool
 }
 
 // A phase says which step a search waits for.
@@ -120,6 +122,17 @@ func (m *Machine) Awaited() swim.ID {
 	return swim.ID{}
 }
 
+// IsOutnumbered reports whether the members that have started together do not take themselves for
+// the cluster, because most of the seeds are silent (rule J3). The node does not tell others that
+// it waits, so one that has its own copy goes on.
+func (m *Machine) IsOutnumbered() bool {
+	return m.search.wasOutnumbered && !m.standing.HasMaps() && m.areMostSeedsSilent()
+}
+
+func (m *Machine) areMostSeedsSilent() bool {
+	return !m.hasOwnCopy && !m.standing.IsRefreshing && m.cfg.Seeds.AreMostSilent()
+}
+
 // BeginSearch returns the first step of a search. Only one search may run at a time.
 func (m *Machine) BeginSearch(now swim.Instant) Step {
 	s := &m.search
@@ -128,7 +141,7 @@ func (m *Machine) BeginSearch(now swim.Instant) Step {
 		return Step{Action: Stop}
 	case loop.IsActive(m.cfg.Core, m.uncopiedSource()):
 		return m.firstPass(now) // Only a copy ends the wait for this source, so a long wait must not skip the pass.
-	case s.isLong && m.IsWaiting(now):
+	case s.isLong && m.IsWaiting(now), m.IsOutnumbered():
 		return Step{Action: Stop}
 	case s.isLong && loop.IsActive(m.cfg.Core, s.awaited):
 		s.phase = rechecking
@@ -187,6 +200,8 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 		return Step{CopyMaps, s.current}
 	case s.hasFailed:
 		return Step{Action: Stop}
+	case !s.wasWaiting && !s.isWaiting && m.areMostSeedsSilent():
+		s.wasOutnumbered = true
 	case !s.wasWaiting && !s.isWaiting:
 		m.giveUp(m.isDown)
 		m.takeMaps(swim.ID{})

@@ -73,6 +73,16 @@ func (all Members) Active() []swim.ID {
 	return ids
 }
 
+// HasActive reports whether any member is active.
+func (all Members) HasActive() bool {
+	for _, m := range all {
+		if m.Active() {
+			return true
+		}
+	}
+	return false
+}
+
 // anyDown reports whether a member is down. It may only be out of our reach.
 func (all Members) anyDown() bool {
 	for _, m := range all {

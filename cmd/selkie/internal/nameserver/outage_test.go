@@ -195,7 +195,7 @@ func TestAgentThatHasReachedNoSeedKnowsOnlyItsOwnServices(t *testing.T) {
 			node := nodetest.Start(t, s.network, parttest.Addr(0), nodetest.Seeds(strings.Fields(seed)...))
 			assert.Must(t, offer(node, "web", "0.0.0.0:80", ""))
 			s.answerAt(node)
-			assert.Must(t, node.WaitReady(t.Context()))
+			time.Sleep(time.Second)
 			assert.Equal(t, "answers with the seed "+seed, s.watch(time.Minute), []string{"NOERROR 1, " + unknown})
 
 			nodetest.Start(t, s.network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)))

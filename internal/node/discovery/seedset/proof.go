@@ -10,16 +10,25 @@ import (
 	"github.com/selkie-go/selkie/transport/stream"
 )
 
-// MissingProof returns the reasons why the seeds do not rule out a cluster that the node at self
-// has not met. It is empty if every lookup has succeeded, self is listed, and every other address
-// has refused a connection or leads to a member, as reported by isFound. Unlike with [Set.Status],
-// a timeout never counts as proof.
+// A Witness is a node that wants to know whether it is the first of its cluster.
+type Witness struct {
+	Self swim.Addr
+	// IsFound reports whether an address leads to a member that the node has met.
+	IsFound func(*Contact) bool
+	// IsStrict says that a name which does not exist proves nothing. Otherwise it counts as a
+	// refusal.
+	IsStrict bool
+}
+
+// MissingProof returns the reasons why the seeds do not rule out a cluster that a node has not met.
+// It is empty if every lookup has an answer, the node is listed, and every other address has refused
+// a connection or leads to a member. Unlike with [Set.Status], a timeout never counts as proof.
 //
-// The seeds are meant to list every member, so an answer that lacks self is outdated and may lack
+// The seeds are meant to list every member, so an answer that lacks the node is outdated and may lack
 // other members too.
-func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status {
+func (all Set) MissingProof(w Witness) *Status {
 	t := &Status{}
-	for describe := range all.doubts(self, isFound) {
+	for describe := range all.doubts(w) {
 		describe(t)
 	}
 	return t
@@ -27,8 +36,8 @@ func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status
 
 // LacksProof reports whether [Set.MissingProof] has any reason. It builds no text, because a node
 // that is alone asks in each turn of its loop.
-func (all Set) LacksProof(self swim.Addr, isFound func(*Contact) bool) bool {
-	for range all.doubts(self, isFound) {
+func (all Set) LacksProof(w Witness) bool {
+	for range all.doubts(w) {
 		return true
 	}
 	return false
@@ -37,16 +46,15 @@ func (all Set) LacksProof(self swim.Addr, isFound func(*Contact) bool) bool {
 // A doubt adds to a status one reason why the seeds do not rule out a cluster.
 type doubt func(*Status)
 
-func (all Set) doubts(self swim.Addr, isFound func(*Contact) bool) iter.Seq[doubt] {
+func (all Set) doubts(w Witness) iter.Seq[doubt] {
 	return func(yield func(doubt) bool) {
-		for _, d := range all.doubtsOfList(self) {
+		for _, d := range all.doubtsOfList(w) {
 			if !yield(d) {
 				return
 			}
 		}
 		for c := range all.others() {
-			mayHide := !c.hasRefused() && !isFound(c) && c.isEncodable()
-			if mayHide && !yield(c.describeDoubt) {
+			if c.mayHideMember(w.IsFound) && !yield(c.describeDoubt) {
 				return
 			}
 		}
@@ -54,7 +62,7 @@ func (all Set) doubts(self swim.Addr, isFound func(*Contact) bool) iter.Seq[doub
 }
 
 // doubtsOfList returns the reasons why the seeds may not list every member.
-func (all Set) doubtsOfList(self swim.Addr) (doubts []doubt) {
+func (all Set) doubtsOfList(w Witness) (doubts []doubt) {
 	if len(all) == 0 {
 		return []doubt{func(t *Status) { t.add("seeds", "none is configured") }}
 	}
@@ -62,8 +70,10 @@ func (all Set) doubtsOfList(self swim.Addr) (doubts []doubt) {
 	for _, s := range all {
 		doubts = appendLookupDoubt(doubts, s.Name, &s.Attempt, s.omitted)
 		for _, h := range s.Hosts {
-			doubts = appendLookupDoubt(doubts, h.Name, &h.Attempt, h.omitted)
-			listsSelf = listsSelf || h.ListsSelf
+			if w.IsStrict || !isNotFound(h.Err) {
+				doubts = appendLookupDoubt(doubts, h.Name, &h.Attempt, h.omitted)
+			}
+			listsSelf = listsSelf || h.leadsToSelf()
 		}
 	}
 	if len(doubts) > 0 || listsSelf {
@@ -71,7 +81,7 @@ func (all Set) doubtsOfList(self swim.Addr) (doubts []doubt) {
 	}
 	return []doubt{func(t *Status) {
 		for _, s := range all {
-			t.add(s.Name, fmt.Sprintf("this member's address %v is not listed, so the list is outdated or incomplete", self))
+			t.add(s.Name, fmt.Sprintf("this member's address %v is not listed, so the list is outdated or incomplete", w.Self))
 		}
 	}}
 }

@@ -1,0 +1,210 @@
+package selkie
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/chans"
+)
+
+// This file has the waits for a copy of the node's writes outside of its process.
+
+// Sync waits until all writes that this node has made to its maps are at another member, and on its
+// disk if it has a [Config.DataDir]. If Sync returns nil, the writes survive a crash of this node
+// or, with a DataDir, a crash of all members. Values of a map in [Config.Merge] need a member that
+// also has that map's merge function.
+//
+// Only a node that is the whole cluster is content with its disk: it is [Node.Ready], and all other
+// members have left or were removed. A survivor, or a node that is cut off, waits for another
+// member. A node without a disk that has never met a member gets [ErrUnconfirmed] at once.
+//
+// Sync makes writes durable, not visible everywhere. Other members may still read the old value,
+// including the next holder of a lease, so a lease does not make a map consistent. Use the lease's
+// fencing token as a unique, growing number, make the work safe to repeat, or keep the data in a
+// database that checks the token.
+//
+// If the disk fails, the error has the reason. If the context ends before a member has confirmed
+// the writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before
+// the call always gives that error.
+func (n *Node) Sync(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, context.Cause(ctx))
+	}
+	ctx, cancel := n.loop.UntilClosed(ctx)
+	defer cancel()
+	maps := n.maps.replicated
+	hadMaps := maps.IsComplete()
+	last := maps.Hurry()
+	err := n.storage.SyncMaps(ctx)
+	if err == nil && last > 0 && !hadMaps {
+		// The first copy may show that this node's clock is behind, and then repeats the writes.
+		err = n.awaitMaps(ctx)
+		last = maps.Hurry()
+		err = cmp.Or(err, n.storage.SyncMaps(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	return n.awaitOtherMember(ctx, last, n.storage != nil)
+}
+
+var (
+	errOnlyInMemory = errors.New("this member is alone, and has no data directory: start another member, or give this one a data directory")
+	errOthersAway   = errors.New("no other member is running: start one, or remove those that will not return with 'selkie remove'")
+)
+
+// awaitMaps waits until the node has the maps of its cluster.
+func (n *Node) awaitMaps(ctx context.Context) error {
+	notReady := n.Ready()
+	err := n.loop.Await(ctx, func() bool { return n.readiness.Standing().HasMaps() || !n.core.Self().Active() })
+	if err != nil {
+		return n.unconfirmed(n.whyNotReady(notReady), err)
+	}
+	return nil
+}
+
+// awaitOtherMember waits until another member has our writes up to last. If mayBeOnly is set, it
+// also returns nil once this node is the whole cluster.
+func (n *Node) awaitOtherMember(ctx context.Context, last uint64, mayBeOnly bool) error {
+	for {
+		isConfirmed, err := n.maps.replicated.Sync(ctx, last)
+		switch {
+		case n.isClosed() || err != nil:
+			return n.unconfirmed(nil, err)
+		case isConfirmed:
+			return nil
+		}
+		company, err := n.awaitCompany(ctx, mayBeOnly)
+		switch {
+		case err != nil:
+			return n.unconfirmed(n.whyAlone(), err)
+		case company == wholeCluster && mayBeOnly:
+			return nil
+		case company == wholeCluster:
+			return n.unconfirmed(errOnlyInMemory, nil)
+		case company == noMember:
+			return n.unconfirmed(n.Ready(), nil)
+		}
+	}
+}
+
+// A company says who else could take the writes of a node.
+type company uint8
+
+const (
+	someMember   company = iota // Another member is active.
+	wholeCluster                // Nobody else belongs to the cluster.
+	noMember                    // The node itself has left, or is down for good.
+)
+
+// awaitCompany waits for as long as the other members are missing. Without a disk, a node also
+// waits for members that have left, because they may only be restarting.
+func (n *Node) awaitCompany(ctx context.Context, mayBeOnly bool) (found company, err error) {
+	if n.adapter.Members().HasActive() { // They are all leaving, so asking them again at once is in vain.
+		const pause = 10 * time.Millisecond
+		err = chans.Sleep(ctx, pause)
+		if err != nil {
+			return found, err
+		}
+	}
+	result := make(chan company, 1)
+	err = n.loop.Await(ctx, func() bool {
+		switch {
+		case !n.core.Self().Active():
+			result <- noMember
+		case n.core.NumActive() > 0:
+			result <- someMember
+		case n.readiness.IsWholeCluster() && (mayBeOnly || !n.discovery.HasHeard()):
+			result <- wholeCluster
+		}
+		return len(result) > 0
+	})
+	if err != nil {
+		return found, err
+	}
+	return <-result, nil
+}
+
+// whyAlone says what to do for a node that has waited in vain for another member.
+func (n *Node) whyAlone() error {
+	if !n.members.view().listsOthers() {
+		return cmp.Or(n.KnowsCluster(), errOnlyInMemory)
+	}
+	return errOthersAway
+}
+
+// unconfirmed returns the error for writes that no member has confirmed. Either the reason or the
+// cause may be nil.
+func (n *Node) unconfirmed(reason, cause error) error {
+	switch {
+	case reason != nil && cause != nil:
+		return fmt.Errorf("%w: %w: %w", ErrUnconfirmed, reason, cause)
+	case n.isClosed():
+		return ErrClosed
+	case reason != nil || cause != nil:
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, cmp.Or(reason, cause))
+	}
+	return ErrUnconfirmed
+}
+
+// diskAfter is how long awaitKept waits for another member before it also turns to the disk.
+const diskAfter = 20 * time.Millisecond
+
+// awaitKept waits until our writes would survive a crash of this process, because another member or
+// the disk has them. A node without a disk that is the whole cluster can have neither, and does not
+// wait.
+func (n *Node) awaitKept(ctx context.Context) error {
+	maps := n.maps.replicated
+	last := maps.HurryFirstCopy()
+	if maps.AwaitPromptCopy(ctx, last, diskAfter) {
+		return nil
+	}
+	ctx, cancel := n.loop.UntilClosed(ctx)
+	defer cancel()
+	if n.storage == nil {
+		return n.awaitOtherMember(ctx, last, true)
+	}
+	if !n.adapter.Members().HasActive() {
+		return n.storage.SyncMaps(ctx)
+	}
+	return n.awaitDiskOrMember(ctx, last)
+}
+
+// awaitDiskOrMember returns nil as soon as the disk or another member has our writes up to last.
+// Either may hang. If both fail, the error is that of the disk.
+func (n *Node) awaitDiskOrMember(ctx context.Context, last uint64) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	saved := make(chan error, 1)
+	go func() {
+		err := n.storage.SyncMaps(ctx)
+		if err == nil {
+			cancel()
+		}
+		saved <- err
+	}()
+	isConfirmed, _ := n.maps.replicated.Sync(ctx, last) // Without a confirmation, the disk decides.
+	if isConfirmed {
+		return nil
+	}
+	return <-saved
+}
+
+// lastWritesTime is how long Close waits for another member to confirm our writes.
+const lastWritesTime = time.Second
+
+// sendLastWrites gives the writes that no other member has yet a last chance.
+func (n *Node) sendLastWrites() {
+	if n.isClosed() || !n.Self().State.Active() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(n.loop.Context(), lastWritesTime)
+	defer cancel()
+	isInVain := !n.maps.replicated.Flush(ctx) && n.members.view().listsOthers()
+	if isInVain && n.storage == nil {
+		n.log.Warn("the last writes may be lost, because no other member has confirmed them")
+	}
+}
