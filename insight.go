@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/storage"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -126,6 +127,7 @@ func (n *Node) report() insight.Report {
 		r.Knowledge = insight.CutOff
 	}
 	r.LacksMaps = n.readiness.LacksMaps()
+	r.AwaitsList = n.readiness.Standing().Stage == joining.AwaitingList
 	r.MayLackEntries = r.LacksMaps || unjoined != nil
 	r.HasSavedMaps = n.maps.wereSaved
 	r.HasAnswer = n.discovery.HasHeard()

@@ -246,7 +246,7 @@ func TestRestoreInTheFirstSecondsOfACutHolds(t *testing.T) {
 	inCutCluster(t, 3, func(t *testing.T, c cutCluster) {
 		c.cutOff(0)
 		assert.Must(t, c.nodes[1].Map("m").Set("rate", []byte("0")))
-		c.wantSaid(rateBackup, "map import m --replace", missingWarning, true)
+		c.wantUnsynced(rateBackup, "map import m --replace")
 		c.heal()
 		listing, _ := c.mustRun("", "map list m")
 		assert.Equal(t, "the map after the cut", listing, "rate=100\n")

@@ -47,7 +47,7 @@ func saveMap(t *testing.T, network *simnet.Network) func(*selkie.Config) {
 func startFirst(t *testing.T, network *simnet.Network) *subject {
 	t.Helper()
 	assert.Must(t, network.Host(netip.MustParseAddrPort(seedAddr)).Listen().Close())
-	s := startUnsure(t, network)
+	s := startUnsure(t, network, func(c *selkie.Config) { c.DataDir = t.TempDir() })
 	assert.Must(t, s.node.WaitReady(t.Context()))
 	return s
 }
@@ -125,7 +125,7 @@ func TestListingWaitsForTheCopyOnceAMemberHasAnswered(t *testing.T) {
 				assert.Equal(t, "the exit code with "+said, code, test.wantCode)
 				assert.Equal(t, "the listing is whole", strings.Count(listing, "\n") == seed.Maps()["m"], isShort)
 				assert.Equal(t, "the listing has the saved key", strings.Contains(listing, "k=v"), code == exit.Done)
-				assert.Equal(t, "the command is silent", said == "", isShort)
+				assert.Equal(t, "the command is silent, and says "+said, said == "", isShort)
 				if !isShort {
 					code, _ := s.run("map", "list", "m", "--complete")
 					assert.Equal(t, "the exit code of a backup", code, exit.Failed)

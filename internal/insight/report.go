@@ -28,6 +28,9 @@ type Report struct {
 	// LacksMaps says that the node is waiting for the maps of its cluster, or has copied only a
 	// part of them.
 	LacksMaps bool
+	// AwaitsList says that the node has copied the maps, and waits for the member list. That usually
+	// takes one round trip.
+	AwaitsList bool
 	// MayLackEntries says that the node must not deny a key: it lacks the maps, or has not found
 	// its cluster. That stays so if it leaves or is closed meanwhile.
 	MayLackEntries bool

@@ -17,7 +17,9 @@ import (
 const incompleteHeader = "Selkie-Incomplete"
 
 // awaitsCopy reports whether a member has answered, and the node has not finished copying it.
-func awaitsCopy(r insight.Report) bool { return r.HasAnswer && (r.LacksMaps || r.IsAboutToKnow) }
+func awaitsCopy(r insight.Report) bool {
+	return r.HasAnswer && (r.LacksMaps || r.AwaitsList || r.IsAboutToKnow)
+}
 
 // listMaps decides whether the member lists its maps. It calls read, which is told why the maps may
 // be incomplete and reports whether it has found anything. If listMaps returns true, the caller
