@@ -168,7 +168,7 @@ func (s *sharedMaps) diagnose(now time.Time, whyLate string) {
 	case status.Oversized > 0:
 		text = fmt.Sprintf("%d merged values have more than %d bytes, and cannot grow: delete or split them", status.Oversized, replica.MaxValue)
 	case status.Deleted > manyDeleted:
-		text = fmt.Sprintf("the tombstones of the last three days take more than %d bytes, and beyond %d no map can grow until "+
+		text = fmt.Sprintf("the tombstones of the last three days take more than %d bytes, and beyond %d no key can be added until "+
 			"some expire: delete fewer keys, or use the same keys again", manyDeleted, replica.MaxBytes)
 	}
 	s.problems.Set(now, problem.Maps, text)

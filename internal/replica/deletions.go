@@ -20,8 +20,8 @@ const (
 	maxExpired = 1 << 14
 	// sweepEvery is the least time between two searches for deletions that are due.
 	sweepEvery = 10 * time.Minute
-	// backTime is after how long with other members an absence no longer matters.
-	backTime = 24 * time.Hour
+	// shunTime is for how long a dropped entry is not taken again. It outlasts a repair.
+	shunTime = 10 * time.Minute
 	// meetingLag bounds how much later than its last known meeting a member can have passed on a
 	// write.
 	meetingLag = time.Minute
@@ -93,7 +93,7 @@ func (s *Store) noteMeeting(now time.Time) {
 	case p.met != 0 && t > p.met+ticks(Remembered):
 		p.away = cmp.Or(p.away, p.met)
 		p.back = p.ran
-	case p.ran > p.back+backTime:
+	case p.ran > p.back+Remembered: // The members that we meet may have been away too.
 		p.away = 0
 		p.keptAfter = nil
 	}
@@ -140,7 +140,12 @@ func (s *Store) meet(now time.Time, theirs history) {
 }
 
 // Run tells the store that it has run for some more time.
-func (s *Store) Run(elapsed time.Duration) { s.past.ran += elapsed }
+func (s *Store) Run(elapsed time.Duration) {
+	s.past.ran += elapsed
+	if s.past.ran > s.shunned.until {
+		s.shunned.versions = nil
+	}
+}
 
 // Sweep lets the deletions expire that are due, and forgets the oldest.
 func (s *Store) Sweep(now time.Time) {
@@ -173,11 +178,23 @@ func (s *Store) Sweep(now time.Time) {
 	}
 }
 
+// shunned has the entries that were dropped lately. A member that was away with us may still hand
+// them over, in a repair that began before we had caught up (rule D2).
+type shunned struct {
+	versions map[uint64]bool
+	until    time.Duration // It counts in running time.
+}
+
 // drop removes a value that may have been deleted while we were away.
 func (s *Store) drop(e *Entry) {
 	if s.Outdated != nil {
 		s.Outdated(e)
 	}
+	if s.shunned.versions == nil {
+		s.shunned.versions = make(map[uint64]bool)
+	}
+	s.shunned.versions[e.version()] = true
+	s.shunned.until = s.past.ran + shunTime
 	s.remove(e)
 	s.saveRemoval(e)
 	if s.Changed != nil {

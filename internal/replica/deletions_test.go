@@ -191,3 +191,74 @@ func TestMemberWhoseClockIsAlwaysBehindIsNotAway(t *testing.T) {
 		t.Errorf("it has been away since %x", away)
 	}
 }
+
+// returnTogether returns a cluster whose stores 2 and 3 have met again after four days, in which
+// the stores 0 and 1 have deleted their only key and forgotten that.
+func returnTogether(t *testing.T) *cluster {
+	c := newCluster(t, 4)
+	c.set(0, "deleted", "x")
+	for i := 1; i < 4; i++ {
+		c.pass(time.Second)
+		c.repair(i, 0)
+	}
+	c.pass(time.Hour)
+	forgotten := c.delete(0, "deleted")
+	c.days(0, 1)
+	for _, s := range c.stores[:2] {
+		s.remove(s.Get("m", "deleted"))
+		s.past.forgotten = forgotten.Stamp.Time
+	}
+	c.compare(2, 3)
+	c.compare(3, 2)
+	return c
+}
+
+// Rule D1.
+func TestDeletedKeyStaysDeletedWhenTwoReturnTogether(t *testing.T) {
+	for _, hoursApart := range []int{0, 70} {
+		c := returnTogether(t)
+		for hour := range hoursApart + 100 {
+			c.pass(time.Hour, 0, 1, 2, 3)
+			c.compare(2, 3)
+			c.compare(3, 2)
+			if hour < hoursApart {
+				continue
+			}
+			for _, pair := range [][2]int{{0, 2}, {2, 0}, {1, 3}, {3, 1}} {
+				c.compare(pair[0], pair[1])
+			}
+		}
+		for i := range c.stores {
+			c.want(i, "deleted", "")
+		}
+	}
+}
+
+// Rule D2. Store 3 has begun a repair with store 2 before that one has caught up.
+func TestDroppedValueIsNotTakenBackFromAFellowAbsentee(t *testing.T) {
+	c := returnTogether(t)
+	c.repair(2, 0)
+	c.hand(3, 2, c.stores[3].Get("m", "deleted"))
+	c.want(2, "deleted", "")
+}
+
+// Rule D3.
+func TestDeletionsAtTheirLimitBlockOnlyNewKeys(t *testing.T) {
+	c := newCluster(t, 1)
+	s := c.stores[0]
+	c.delete(0, "expired")
+	c.pass(Remembered+time.Hour, 0)
+	c.set(0, "present", "x")
+	c.delete(0, "deleted")
+	s.accounts.deletions = 2 * MaxBytes
+	c.set(0, "present", "a longer value")
+	c.set(0, "deleted", "x")
+	c.delete(0, "present")
+	for _, key := range []string{"new", "expired"} {
+		for _, value := range [][]byte{nil, {}} {
+			if _, err := s.Write(c.now, "m", key, value); !errors.Is(err, ErrFull) {
+				t.Errorf("a write of %#v to the key %s returns %v", value, key, err)
+			}
+		}
+	}
+}

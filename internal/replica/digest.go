@@ -68,10 +68,11 @@ func (s *Store) Differs(now time.Time, theirs uint64) bool {
 		return false
 	}
 	wait := unsettled
-	if ours == 0 || ours&theirs&isSettled != 0 {
+	if ours == 0 || theirs == 0 || ours&theirs&isSettled != 0 {
 		wait = 0
 	}
-	if theirs == 0 { // it will ask us
+	// An empty copy will ask us, but only our own repairs drop what is outdated (rule D1).
+	if theirs == 0 && s.past.away == 0 {
 		return false
 	}
 	if now.Sub(x.equal).Abs() < wait || now.Sub(x.began).Abs() < Settled<<x.vain {

@@ -125,7 +125,7 @@ func (a *accounts) checkWrite(e, before *Entry) error {
 		return beyond(ErrTooBig, "the merged value would have", len(e.Value), MaxValue)
 	case grows && all.values > MaxBytes:
 		return beyond(ErrFull, "the maps would take", all.values, MaxBytes)
-	case all.deletions > MaxBytes:
+	case all.deletions > MaxBytes && (before == nil || before.isExpired()): // Rule D3.
 		return beyond(ErrFull, "the deletions of the last three days would take", all.deletions, MaxBytes)
 	}
 	return a.checkCeiling(e, before)
