@@ -12,7 +12,9 @@ type write struct {
 	size   int // 0 for a Delete
 	at     time.Time
 	// Its timestamp lies between its writer's clock and the fastest clock so far.
+	// An early write may also get the time of a clock that is set later (rule C1 of replication).
 	earliest, latest time.Time
+	isEarly          bool
 	read             []int // the writes in the value that it replaced
 	settled          int   // its writer had seen the writes below this number
 
@@ -43,12 +45,20 @@ type mapModel struct {
 
 func newMapModel() *mapModel { return &mapModel{byKey: map[key][]*write{}} }
 
-func (m *mapModel) seeClock(now time.Time) { m.ahead = max(m.ahead, time.Until(now)) }
+func (m *mapModel) seeClock(now time.Time) {
+	m.ahead = max(m.ahead, time.Until(now))
+	for _, w := range m.writes {
+		if w.isEarly && !w.by.hasStopped && w.number >= w.by.settled {
+			w.latest = w.at.Add(m.ahead)
+		}
+	}
+}
 
 func (m *mapModel) accept(p *process, k key, size int, before []byte) {
 	w := &write{
 		number: len(m.writes), by: p, size: size, at: time.Now(),
 		earliest: p.host.now(), latest: time.Now().Add(m.ahead), read: numbersOf(before), settled: p.settled,
+		isEarly: p.KnowsCluster() != nil || time.Since(p.started) < time.Minute,
 	}
 	m.writes, m.byKey[k] = append(m.writes, w), append(m.byKey[k], w)
 }

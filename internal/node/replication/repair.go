@@ -59,6 +59,14 @@ func (m *Maps) noteCopy(c joining.Copy) {
 	}
 }
 
+// noteAgreement notes that we have all that another member has. Once the node has the maps of its
+// cluster, that ends the special rules for its start.
+func (m *Maps) noteAgreement() {
+	if m.Status().hasEarly && m.IsComplete() {
+		m.With((*replica.Store).EndEarly)
+	}
+}
+
 // Heard records that a packet arrived from a member. It does not block.
 func (m *Maps) Heard(from swim.ID) {
 	if m.catchUps.Load() > 0 {
@@ -168,6 +176,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	m.With(func(s *replica.Store) { differs = s.Differs(m.cfg.Now(), d.sum) })
 	if s := m.Status(); s.Matches(d.sum) {
 		m.out.markSafe(s.writes)
+		m.noteAgreement()
 	}
 	isComplete := m.IsComplete()
 	if isComplete && !differs && !m.cfg.Joining.Standing().IsRefreshing {
@@ -236,15 +245,17 @@ func (m *Maps) runRepair(ctx context.Context, with swim.ID, goesOn func(flags by
 	m.With(func(*replica.Store) { question = r.Next(m.cfg.Now()) })
 	for question != nil {
 		asked := time.Now()
-		answer, flags, err := m.call(ctx, with, question)
-		if err != nil || !goesOn(flags) {
+		reply, err := m.ask(ctx, with, question)
+		if err != nil || !goesOn(reply.flags()) {
 			return 0, err
 		}
+		answer, flags := reply.answer(), reply.flags()
 		isFast := float64(len(answer)) > fastRate*time.Since(asked).Seconds()
 		r.WantsMore = len(answer) >= replica.BatchSize && isFast
 		hasJoined = hasJoined && flags&flagComplete != 0
 		all |= flags
-		m.With(func(*replica.Store) {
+		m.With(func(s *replica.Store) {
+			m.noteClock(s, with, reply)
 			if err = r.Handle(m.cfg.Now(), answer); err == nil {
 				question = r.Next(m.cfg.Now())
 			}
@@ -261,6 +272,7 @@ func (m *Maps) runRepair(ctx context.Context, with swim.ID, goesOn func(flags by
 		}
 	}
 	m.noteCopy(joining.Copy{From: with, HasJoined: hasJoined, WasAlone: all&flagWasAlone != 0})
+	m.noteAgreement()
 	if r.Refused {
 		return all, errRefused
 	}
