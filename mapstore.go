@@ -52,9 +52,11 @@ func newStore(self ID, merge map[string]MergeFunc) *replica.Store {
 }
 
 // writerOf returns the number that identifies a member in the stamps of its entries.
-func writerOf(id ID) uint64 {
+func writerOf(id ID) uint64 { return writerAt(id.Addr().String()) }
+
+func writerAt(addr string) uint64 {
 	h := fnv.New64a()
-	h.Write([]byte(id.Addr().String()))
+	h.Write([]byte(addr))
 	return h.Sum64()
 }
 
@@ -67,10 +69,13 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, j repli
 			s.change(open, e)
 		}
 	}
-	store.Outdated = func(*replica.Entry) { s.setAside(store) }
+	store.Outdated = func(*replica.Entry) { s.setAside(store, wasAway) }
+	s.storage.Doubt(store, writerAt)
 	s.replicated = replication.NewMaps(s.cluster, store, replication.MapsConfig{
 		Period: protocol.Period, RoundTrip: protocol.RoundTrip, Now: s.now, WrongClock: s.wrongClock,
 		WriterOf: writerOf, Joining: j,
+		Foreign:    func(store *replica.Store) { s.setAside(store, wasElsewhere) },
+		DoubtEnded: func() { s.cluster.Go(s.storage.EndDoubt) },
 	})
 }
 
@@ -106,14 +111,18 @@ func (s *sharedMaps) change(m *Map, e *replica.Entry) {
 
 func (s *sharedMaps) sweep() { s.replicated.With(func(store *replica.Store) { store.Sweep(s.now()) }) }
 
-// setAside saves the maps before a long absence makes the store drop entries, so that an operator
-// can recover them.
-func (s *sharedMaps) setAside(store *replica.Store) {
+// These are the reasons for which the store drops entries.
+const (
+	wasAway      = "this member was away for more than three days, and has dropped the entries of maps that the others no longer have"
+	wasElsewhere = "this member has dropped the maps that it had saved under another encryption key, because they are of another cluster"
+)
+
+// setAside saves the maps before the store drops entries, so that an operator can recover them.
+func (s *sharedMaps) setAside(store *replica.Store, text string) {
 	if time.Since(s.aside) < problem.IncidentDuration {
 		return
 	}
 	s.aside = time.Now()
-	const text = "this member was away for more than three days, and has dropped the entries of maps that the others no longer have"
 	if s.storage == nil {
 		s.problems.Incident(time.Now(), problem.SetAside, text)
 		return

@@ -74,13 +74,17 @@ func Check(dir, cluster string, keys []string) error {
 }
 
 // DroppedKeysIn returns [State.DroppedKeys] of a directory, or nil if that has no readable state.
-func DroppedKeysIn(dir string) map[string]time.Time {
+func DroppedKeysIn(dir string) map[string]time.Time { return Peek(dir).DroppedKeys }
+
+// Peek returns the state in a directory, whatever its cluster and keys are. It is empty if it
+// cannot be read.
+func Peek(dir string) *State {
 	var saved State
 	content, err := durable.Load(filepath.Join(dir, Name))
 	if err != nil || json.Unmarshal(content, &saved) != nil {
-		return nil
+		return &State{}
 	}
-	return saved.DroppedKeys
+	return &saved
 }
 
 // read parses a state. It returns an error if the node cannot use it.

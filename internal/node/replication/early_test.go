@@ -10,9 +10,9 @@ import (
 	"github.com/selkie-go/selkie/internal/replica"
 )
 
-func valueAt(m *Maps) (value string) {
+func valueAt(m *Maps, name string) (value string) {
 	m.With(func(s *replica.Store) {
-		if e := s.Get("plain", "k"); e != nil {
+		if e := s.Get(name, "k"); e != nil {
 			value = string(e.Value)
 		}
 	})
@@ -42,7 +42,7 @@ func TestOnlyEarlyWritesAreCorrected(t *testing.T) {
 			assert.Must(t, syncAll(t, m))
 			assert.Must(t, m.copyWhole(t.Context(), id))
 			assert.Must(t, syncAll(t, m))
-			assert.Equal(t, name, valueAt(s.others[id]), test.want)
+			assert.Equal(t, name, valueAt(s.others[id], "plain"), test.want)
 		})
 	}
 }

@@ -62,9 +62,16 @@ func (m *Maps) noteCopy(c joining.Copy) {
 // noteAgreement notes that we have all that another member has. Once the node has the maps of its
 // cluster, that ends the special rules for its start.
 func (m *Maps) noteAgreement() {
-	if m.Status().hasEarly && m.IsComplete() {
-		m.With((*replica.Store).EndEarly)
+	if s := m.Status(); (!s.hasEarly && !s.isDoubted) || !m.IsComplete() {
+		return
 	}
+	m.With(func(s *replica.Store) {
+		s.EndEarly()
+		if s.IsDoubted() {
+			s.Trust()
+			m.cfg.DoubtEnded()
+		}
+	})
 }
 
 // Heard records that a packet arrived from a member. It does not block.
@@ -238,6 +245,10 @@ func (m *Maps) ObserveRepairs(observe func(with swim.ID)) { m.observeRepair = ob
 func (m *Maps) runRepair(ctx context.Context, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
+	err = m.inquire(ctx, with)
+	if err != nil {
+		return 0, err
+	}
 	r := m.store.NewRepair()
 	var question []byte
 	var received int
