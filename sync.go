@@ -35,36 +35,37 @@ func (n *Node) Sync(ctx context.Context) error {
 	}
 	ctx, cancel := n.loop.UntilClosed(ctx)
 	defer cancel()
-	maps := n.maps.replicated
-	hadMaps := maps.IsComplete()
-	last := maps.Hurry()
-	err := n.storage.SyncMaps(ctx)
-	if err == nil && last > 0 && !hadMaps {
-		// The first copy may show that this node's clock is behind, and then repeats the writes.
-		err = n.awaitMaps(ctx)
-		last = maps.Hurry()
-		err = cmp.Or(err, n.storage.SyncMaps(ctx))
-	}
-	if err != nil {
+	before := n.insight()
+	err := n.syncOnce(ctx, before.Why)
+	if err != nil || !before.MayLackEntries || n.maps.replicated.Hurry() == 0 {
 		return err
 	}
-	return n.awaitOtherMember(ctx, last, n.storage != nil)
+	// The maps of the cluster may show that this node's clock is behind. It then repeats its writes.
+	err = n.loop.Await(ctx, func() bool { return !n.readiness.LacksMaps() || !n.core.Self().Active() })
+	if err != nil {
+		return n.unconfirmed(n.whyNotReady(before.Why), err)
+	}
+	return n.syncOnce(ctx, before.Why)
+}
+
+// syncOnce waits until the disk and another member have our writes so far. notReady is the reason
+// to give if the node is closed while it looks for its cluster.
+func (n *Node) syncOnce(ctx context.Context, notReady error) error {
+	last := n.maps.replicated.Hurry()
+	if err := n.storage.SyncMaps(ctx); err != nil {
+		return err
+	}
+	err := n.awaitOtherMember(ctx, last, n.storage != nil)
+	if err != nil && n.isClosed() && notReady != nil {
+		return n.unconfirmed(notReady, ErrClosed)
+	}
+	return err
 }
 
 var (
 	errOnlyInMemory = errors.New("this member is alone, and has no data directory: start another member, or give this one a data directory")
 	errOthersAway   = errors.New("no other member is running: start one, or remove those that will not return with 'selkie remove'")
 )
-
-// awaitMaps waits until the node has the maps of its cluster.
-func (n *Node) awaitMaps(ctx context.Context) error {
-	notReady := n.Ready()
-	err := n.loop.Await(ctx, func() bool { return n.readiness.Standing().HasMaps() || !n.core.Self().Active() })
-	if err != nil {
-		return n.unconfirmed(n.whyNotReady(notReady), err)
-	}
-	return nil
-}
 
 // awaitOtherMember waits until another member has our writes up to last. If mayBeOnly is set, it
 // also returns nil once this node is the whole cluster.
@@ -79,6 +80,8 @@ func (n *Node) awaitOtherMember(ctx context.Context, last uint64, mayBeOnly bool
 		}
 		company, err := n.awaitCompany(ctx, mayBeOnly)
 		switch {
+		case n.isClosed():
+			return ErrClosed
 		case err != nil:
 			return n.unconfirmed(n.whyAlone(), err)
 		case company == wholeCluster && mayBeOnly:
