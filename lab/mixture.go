@@ -31,7 +31,7 @@ func (m *mixture) add(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&m.large, "large", false, fmt.Sprintf("one cluster in fifty has up to %d nodes", largeNodes))
 	f.IntVar(&m.nodes, "nodes", 0, fmt.Sprintf("largest number of nodes in the other clusters (default %d); more only with --large", defaultNodes))
-	m.wire.of(c, "packet format; any is foca in one of 16 clusters, and sealed in one of 4 others", anyWire)
+	m.wire.of(c, "packet format; any is foca in one of 16 clusters, sealed in one of 4 others, and long in one of 4 of the rest", anyWire)
 	f.DurationVar(&m.least, "least", defaultLeast, "shortest virtual time with faults")
 	f.DurationVar(&m.most, "most", defaultMost, "longest virtual time with faults")
 }

@@ -23,6 +23,7 @@ type bounds struct {
 	nodes int // number of nodes that ever took part
 	seeds int
 	slow  swim.Config
+	codec swim.Codec[ID] // It gives the largest sizes of a header and an update.
 	// unsynced is true if the wire has no digests.
 	unsynced bool
 	// lost is the largest number of lost members at one node, made-up members included.
@@ -58,7 +59,7 @@ func boundsOf(wire Wire, nodes, seeds int, configs ...swim.Config) bounds {
 		slow.Transmissions.Factor = min(slow.Transmissions.Factor, c.Transmissions.Factor)
 		slow.Transmissions.Least = min(slow.Transmissions.Least, c.Transmissions.Least)
 	}
-	return bounds{nodes: nodes, seeds: seeds, slow: slow, unsynced: wire == WireFoca}
+	return bounds{nodes: nodes, seeds: seeds, slow: slow, codec: wire.plainCodec(), unsynced: wire == WireFoca}
 }
 
 // slower combines the longer period and the lower number of two tasks. Off is the
@@ -195,7 +196,7 @@ func (b *bounds) feeds() time.Duration {
 	if b.slow.Announce.Every == swim.Off {
 		return 0
 	}
-	room := max((b.slow.MaxPacket-codec.MaxHeader())/codec.MaxUpdate(), 1)
+	room := max((b.slow.MaxPacket-b.codec.MaxHeader())/b.codec.MaxUpdate(), 1)
 	return 4 * b.slow.Announce.Every * time.Duration((b.nodes+room-1)/room)
 }
 
@@ -240,7 +241,7 @@ const largestAnnounce = 1200
 func (b *bounds) quietBytes(over time.Duration, added int) float64 {
 	often := func(every time.Duration) float64 { return float64(over/every + 1) }
 	answered := float64(2 * (max(largestAnnounce, b.slow.MaxPacket) + added))
-	bytes := often(b.slow.Period) * 2 * float64(codec.MaxHeader()+codec.MaxUpdate()+added)
+	bytes := often(b.slow.Period) * 2 * float64(b.codec.MaxHeader()+b.codec.MaxUpdate()+added)
 	for _, t := range []swim.Task{b.slow.Announce, b.slow.AnnounceDown} {
 		if t.Every != swim.Off {
 			bytes += often(t.Every) * float64(t.Num) * answered

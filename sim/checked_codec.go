@@ -18,7 +18,7 @@ func (t *checkedCodec) Append(b []byte, room int, p *swim.Packet[ID]) ([]byte, e
 		carried = &without
 	}
 	out, err := t.Codec.Append(b, room, carried)
-	if n := t.w.current; err == nil && n != nil {
+	if n := t.w.current; err == nil && n != nil && !isForItself(n, &p.Header) {
 		t.w.reporter.wrote(n, p)
 		t.w.show(n, p, true)
 		if t.w.Watch {
@@ -27,6 +27,12 @@ func (t *checkedCodec) Append(b []byte, room int, p *swim.Packet[ID]) ([]byte, e
 		}
 	}
 	return out, err
+}
+
+// isForItself reports whether a core writes the answer to its own announce. It only measures that,
+// and does not send it (rule 9.3).
+func isForItself(n *Node, h *swim.Header[ID]) bool {
+	return h.Message == swim.MessageTurnUndead && h.Dst == n.core.Self().ID
 }
 
 // Parse implements [swim.Codec].

@@ -12,8 +12,8 @@ type Mix struct {
 	// second. Clusters with another period get as many periods. If both are zero, 5 to 60
 	// minutes.
 	Least, Most time.Duration
-	// Wire is the wire of all plans. If nil, one plan in sixteen has [WireFoca], and one
-	// in four of the others [WireSealed].
+	// Wire is the wire of all plans. If nil, one plan in sixteen has [WireFoca], one in four of
+	// the others [WireSealed], and one in four of the rest [WireLong].
 	Wire *Wire
 	// Large gives one plan in fifty up to 1,000 nodes. Such a plan is shorter.
 	Large bool
@@ -43,6 +43,8 @@ func Draw(seed uint64, m Mix) Plan {
 		p.Wire = WireFoca
 	case newRNG(seed, "whether sealed").below(4) == 0:
 		p.Wire = WireSealed
+	case newRNG(seed, "whether long").below(4) == 0:
+		p.Wire = WireLong
 	}
 	drawConfig(newRNG(seed, "config"), &p)
 	drawStreams(newRNG(seed, "streams"), &p.Config)

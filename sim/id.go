@@ -78,3 +78,28 @@ func parseID(data []byte) (id ID, n int, err error) {
 	}
 	return ID{binary.BigEndian.Uint32(data), binary.BigEndian.Uint32(data[4:])}, idSize, nil
 }
+
+// longIDSizes are the sizes of identities on [WireLong]. The shortest is that of an IPv6 address
+// with a port and a generation.
+var longIDSizes = []int{26, 42, 58}
+
+// longSize returns the size of an identity on [WireLong]. One that only stands for an address has
+// no name, so it can be shorter than that of the member there.
+func (id ID) longSize() int {
+	if id.Life == 0 {
+		return longIDSizes[0]
+	}
+	return longIDSizes[id.Node%uint32(len(longIDSizes))]
+}
+
+func appendLongID(b []byte, id ID) []byte {
+	return append(appendID(b, id), make([]byte, id.longSize()-idSize)...)
+}
+
+func parseLongID(data []byte) (id ID, n int, err error) {
+	id, _, err = parseID(data)
+	if err != nil || len(data) < id.longSize() {
+		return ID{}, 0, swim.ErrMalformed
+	}
+	return id, id.longSize(), nil
+}

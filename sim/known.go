@@ -92,7 +92,7 @@ func (n *Node) markReached(from *swim.Header[ID]) {
 	w.current = nil // hides the packet from the checks
 	p := swim.Packet[ID]{Header: swim.Header[ID]{Src: from.Src, SrcIncarnation: from.SrcIncarnation, SrcState: from.SrcState,
 		SrcMetadata: from.SrcMetadata, Dst: n.core.Self().ID, Message: swim.MessageFeed}}
-	packet, err := codec.Append(nil, n.core.Config().MaxPacket, &p)
+	packet, err := w.profile.Wire.plainCodec().Append(nil, n.core.Config().MaxPacket, &p)
 	if err == nil {
 		err = n.core.Announce(from.Src, (*nullRuntime)(n))
 	}

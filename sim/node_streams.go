@@ -95,7 +95,7 @@ func (n *Node) announceEnd(e *streamEnd, leaves bool) {
 	var header []byte
 	if leaves {
 		self := n.core.Self()
-		header, _ = codec.Append(nil, n.core.Config().MaxPacket, &swim.Packet[ID]{Header: swim.Header[ID]{
+		header, _ = n.world.codec.Codec.Append(nil, n.core.Config().MaxPacket, &swim.Packet[ID]{Header: swim.Header[ID]{
 			Src: self.ID, SrcIncarnation: self.Incarnation, SrcState: swim.Left, SrcMetadata: self.Metadata, Dst: e.with, Message: swim.MessageGossip}})
 	}
 	e.send(func() {

@@ -20,6 +20,9 @@ const (
 	// WireSealed is WirePlain with encryption: each process seals its packets with the
 	// cluster's key, and opens only packets that were sealed for it.
 	WireSealed Wire = "sealed"
+	// WireLong is WirePlain with identities of 26 to 58 bytes, as an IPv6 address, a UUID or a host
+	// name makes them. A MaxPacket that is too small only for these is raised.
+	WireLong Wire = "long"
 )
 
 // String returns the name of the wire.
@@ -42,18 +45,27 @@ func (wire *Wire) UnmarshalText(text []byte) error {
 }
 
 // Wires returns all wires.
-func Wires() []Wire { return []Wire{WirePlain, WireFoca, WireSealed} }
+func Wires() []Wire { return []Wire{WirePlain, WireFoca, WireSealed, WireLong} }
 
 // The codecs of all worlds.
 var (
 	codec     = swim.Plain(appendID, parseID, idSize)
 	focaCodec = foca.Codec(appendID, parseID, idSize)
+	longCodec = swim.Plain(appendLongID, parseLongID, slices.Max(longIDSizes))
 )
 
 // Codec returns the codec of the wire.
 func (wire Wire) Codec() swim.Codec[ID] {
 	if wire == WireFoca {
 		return focaCodec
+	}
+	return wire.plainCodec()
+}
+
+// plainCodec returns the format of [swim.Plain] with the identities of the wire.
+func (wire Wire) plainCodec() swim.Codec[ID] {
+	if wire == WireLong {
+		return longCodec
 	}
 	return codec
 }
@@ -83,10 +95,10 @@ func (wire Wire) expressed(p *swim.Packet[ID]) *swim.Packet[ID] {
 
 // read parses a packet of any wire, for traces.
 func read(data []byte, p *swim.Packet[ID]) error {
-	if err := codec.Parse(data, p); err != nil {
-		return focaCodec.Parse(data, p)
+	if codec.Parse(data, p) == nil || longCodec.Parse(data, p) == nil {
+		return nil
 	}
-	return nil
+	return focaCodec.Parse(data, p)
 }
 
 // configs returns all configurations that nodes get for a configuration of the plan.
@@ -102,6 +114,9 @@ func (wire Wire) config(cfg swim.Config, node uint32) swim.Config {
 	switch {
 	case wire == WireSealed:
 		return sealable(cfg)
+	case wire == WireLong && cfg.MaxPacket >= leastPacket():
+		cfg.MaxPacket = max(cfg.MaxPacket, longCodec.MaxHeader()+longCodec.MaxUpdate())
+		return cfg
 	case wire != WireFoca:
 		return cfg
 	}

@@ -82,6 +82,9 @@ func TestWireIsDrawnUnlessGiven(t *testing.T) {
 	if foca, sealed := drawn[WireFoca], drawn[WireSealed]; foca < 25 || foca > 75 || sealed < 140 || sealed > 240 {
 		t.Errorf("%v of 800 plans", drawn)
 	}
+	if drawn[WireLong] < 100 || drawn[WireLong] > 180 {
+		t.Errorf("%d of 800 plans have long identities", drawn[WireLong])
+	}
 }
 
 func TestWiresOfPlansHaveNames(t *testing.T) {
@@ -97,7 +100,7 @@ func TestWiresOfPlansHaveNames(t *testing.T) {
 	if err := json.Unmarshal([]byte(`"morse"`), new(Wire)); err == nil {
 		t.Error("a wire that there is not")
 	}
-	if WirePlain.String() != "plain" || WireFoca.String() != "foca" || WireSealed.String() != "sealed" || len(Wires()) != 3 {
+	if WirePlain.String() != "plain" || WireFoca.String() != "foca" || WireSealed.String() != "sealed" || len(Wires()) != 4 {
 		t.Errorf("the wires are %v", Wires())
 	}
 }
@@ -106,7 +109,7 @@ func TestWiresOfPlansHaveNames(t *testing.T) {
 func TestTracesReadEveryWire(t *testing.T) {
 	sent := swim.Packet[ID]{Header: swim.Header[ID]{Src: ID{1, 1}, Dst: ID{2, 1}, Message: swim.MessagePing, Number: 7}}
 	for _, wire := range Wires() {
-		data, err := wire.Codec().Append(nil, 100, &sent)
+		data, err := wire.Codec().Append(nil, 1400, &sent)
 		if err != nil {
 			t.Fatal(err)
 		}

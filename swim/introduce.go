@@ -33,8 +33,8 @@ const (
 	maxIntroductions = 6
 	// congestedIntroductions replaces it while answers are late.
 	congestedIntroductions = 3
-	// introductionSize is the size to which an introduction is padded: its answer needs as
-	// many bytes.
+	// introductionSize is the least size of an introduction. With short identities, it also leaves
+	// room for a record in the answer.
 	introductionSize = 40
 )
 

@@ -152,11 +152,33 @@ func (s *sender[ID, Addr]) sendSuspicion(slot uint32) {
 	}
 }
 
-// sendPadded sends a header, padded to a size.
+// sendPadded sends an announce, padded to a size, or not at all if that is 0. Its answer may not be
+// larger, so long identities raise the size. Rule 9.3.
 func (s *sender[ID, Addr]) sendPadded(h Header[ID], size int) error {
+	if size > 0 && !s.limits.Unpadded {
+		size = max(size, s.answerSize(&h))
+	}
 	p := s.newPacket(&h)
 	p.PadTo = size
 	return s.transmit(p, s.cfg.MaxPacket)
+}
+
+// answerSize returns how many bytes the receiver of an announce needs to answer at all. It measures
+// a turn-undead, which is longer than an empty feed because it names a third identity.
+func (s *sender[ID, Addr]) answerSize(announce *Header[ID]) int {
+	if announce.Anybody {
+		return s.codec.MaxHeader() // We do not know which identity will answer.
+	}
+	answer := s.newPacket(&Header[ID]{
+		Message:          MessageTurnUndead,
+		Src:              announce.Dst,
+		SrcIncarnation:   s.limits.Incarnation,
+		Dst:              s.self.id,
+		About:            s.self.id,
+		AboutIncarnation: s.self.inc,
+	})
+	s.data, _ = s.codec.Append(s.data[:0], s.cfg.MaxPacket, answer) // The announce fails too.
+	return len(s.data)
 }
 
 // appendRecords appends the records of some slots as others get them. It touches all of them
