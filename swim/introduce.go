@@ -57,13 +57,19 @@ func (t *introductions[ID, Addr]) limit(forGossip bool) int {
 func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) bool {
 	switch r := t.members.at(to); {
 	case r.isReached() || len(t.list) >= t.limit(gossip):
-	case t.suspicions.weAccuse(r) || t.suspicions.hasEnoughAccusers(r):
+	case t.suspicions.weAccuse(r) || (t.suspicions.hasEnoughAccusers(r) && !t.mayConfirm(r)):
 		// Members that reached it tell it of the suspicion.
 	case t.contacts.tryRequest(r.id, t.cfg.Period):
 		t.send(r, gossip)
 		return true
 	}
 	return false
+}
+
+// mayConfirm reports whether an unanswered introduction would shorten a suspicion. Where
+// connections are saved, too few survivors of an outage may have reached the suspect. Rule 12.3.
+func (t *introductions[ID, Addr]) mayConfirm(r *record[ID]) bool {
+	return r.takesNotices() && t.members.savesConnections() && t.suspicions.lacksConfirmations(r)
 }
 
 func (t *introductions[ID, Addr]) send(to *record[ID], gossip bool) {

@@ -99,6 +99,21 @@ func TestSuspectsAreProbedBeforePartners(t *testing.T) {
 	equal(t, "probes of the partner", probes[partner.name], 58)
 }
 
+// Rule 12.3.
+func TestEstablishedSuspectIsAskedWhileConfirmationsAreLacking(t *testing.T) {
+	g := newConnectedRig(t, 60)
+	g.know("maa suspect 0 by mad+mae, mab suspect 0 by mad+mae")
+	isAsked := func(name string, flags recordFlags) bool {
+		r := g.record(name)
+		r.flags = r.flags&^(isVerified|wasReached) | flags
+		return g.detector.introductions.introduce(g.slot(name), false)
+	}
+	equal(t, "a suspect that may be invented is asked", isAsked("maa", 0), false)
+	equal(t, "an established suspect is asked", isAsked("maa", isEstablished), true)
+	g.suspicions.at(g.record("mab").suspicion).needed = 0
+	equal(t, "one with the shortest timeout is asked", isAsked("mab", isEstablished), false)
+}
+
 // Rule 12.4.
 func TestHandshakesVoidProbesForALimitedTime(t *testing.T) {
 	g := newConnectedRig(t, 60)
