@@ -45,6 +45,12 @@ func (id ID) Renew() (ID, bool) {
 	return ID{id.Node, id.rank() + 1}, true
 }
 
+// RenewPast returns the identity that follows both id and a rival. See [swim.Identity].
+func (id ID) RenewPast(rival ID) (next ID, ok bool) {
+	id.Life = max(id.Life, rival.Life)
+	return id.Renew()
+}
+
 // credible reports whether an identity is possible. Real nodes have few lives. The limit
 // grows with time, so a node can always renew above an identity that was made up at the
 // limit.

@@ -17,6 +17,14 @@ import (
 // of a counter with >. If two tie, the one that comes later has to renew. Renew keeps the address,
 // and what it returns supersedes the receiver and all that tie with it. Methods must be pure:
 // the same value gives the same answer. Package swimtest checks these laws.
+//
+// A process that is behind an earlier one at its address renews up to 65,536 times to pass it. If
+// that is not enough, it gets [NotifyConflict] and [NotifyDefunct]. An identity whose counter can be
+// further behind, such as a clock or a random number, should also have this method:
+//
+//	RenewPast(rival Self) (next Self, ok bool)
+//
+// It returns the receiver with a counter that supersedes both, or false if there is none.
 type Identity[Self any, Addr comparable] interface {
 	comparable
 	// Addr is where packets go. At most one member has an address at a time.
@@ -157,6 +165,13 @@ func (id ID) Renew() (ID, bool) {
 	}
 	id.gen++
 	return id, true
+}
+
+// RenewPast returns the life at the same address that follows both id and a rival, until the
+// generations are used up. See [Identity].
+func (id ID) RenewPast(rival ID) (next ID, ok bool) {
+	id.gen = max(id.gen, rival.gen)
+	return id.Renew()
 }
 
 // String returns the identity as "IP:port#generation".

@@ -25,6 +25,7 @@ func Identity[ID swim.Identity[ID, Addr], Addr comparable](t testing.TB, ids ...
 		for _, b := range ids {
 			if a.Addr() == b.Addr() {
 				checkOrder(t, a, b, ids)
+				checkRenewPast(t, a, b)
 			}
 		}
 	}
@@ -72,6 +73,19 @@ func checkRenew[ID swim.Identity[ID, Addr], Addr comparable](t testing.TB, id ID
 	}
 	if !next.Supersedes(id) {
 		t.Errorf("%v.Renew() does not supersede it: %v", id, next)
+	}
+}
+
+// checkRenewPast checks the method RenewPast, if the identity has it.
+func checkRenewPast[ID swim.Identity[ID, Addr], Addr comparable](t testing.TB, id, rival ID) {
+	t.Helper()
+	overtaker, hasMethod := any(id).(interface{ RenewPast(ID) (ID, bool) })
+	if !hasMethod {
+		return
+	}
+	next, ok := overtaker.RenewPast(rival)
+	if ok && (next.Addr() != id.Addr() || !next.Supersedes(id) || !next.Supersedes(rival)) {
+		t.Errorf("%v.RenewPast(%v) does not supersede both at their address: %v", id, rival, next)
 	}
 }
 

@@ -170,6 +170,11 @@ func (l life) Renew() (life, bool) {
 	return l, true
 }
 
+func (l life) RenewPast(rival life) (life, bool) {
+	l.gen = max(l.gen, rival.gen)
+	return l, l.breaking == "behind"
+}
+
 func TestBrokenIdentitiesAreReported(t *testing.T) {
 	for breaking, want := range map[string]string{
 		"addr":    "Addr() is not always the same",
@@ -178,6 +183,7 @@ func TestBrokenIdentitiesAreReported(t *testing.T) {
 		"neither": "neither of",
 		"circle":  "but the first not the last",
 		"renew":   "does not supersede it",
+		"behind":  "does not supersede both",
 		"moves":   "moves to another address",
 		"random":  "Renew() is not always the same",
 	} {
