@@ -7,7 +7,7 @@ package swim
 // the packet was used depends on the reason:
 //
 //   - nothing: [DropMalformed], [DropTooBig], [DropEcho], [DropMisaddressed],
-//     [DropSelfRelay], [DropUnasked]
+//     [DropWrongAddress], [DropSelfRelay], [DropUnasked]
 //   - that we were down before we refuted, for one [NotifyRejoin]: [DropStaleUndead]
 //   - that there is a later identity of our address: [DropOldIdentity]
 //   - at most the sender's record in the header: [DropDownSender], [DropFull],
@@ -49,6 +49,8 @@ func (c *Core[ID, Addr]) parse(packet []byte) error {
 		return c.drop(DropMalformed)
 	case h.Src.Addr() == c.self.addr:
 		return c.drop(DropEcho)
+	case h.Message == MessageAnnounce && h.Dst.Addr() != c.self.addr:
+		return c.drop(DropWrongAddress)
 	case h.Dst != c.self.id:
 		return c.misaddressed(h, len(packet))
 	case h.Message.HasAbout() && h.Message != MessageTurnUndead && h.About.Addr() == c.self.addr:

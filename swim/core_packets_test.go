@@ -37,6 +37,7 @@ func TestBadPacketsChangeNothing(t *testing.T) {
 		{"larger than we accept", DropTooBig, append(packet(Header[who]{Message: MessageAnnounce}, nil), make([]byte, 300)...)},
 		{"from ourselves", DropEcho, packet(Header[who]{Src: who{"a", 1}, Message: MessageGossip}, nil)},
 		{"from another life of ours", DropEcho, packet(Header[who]{Src: who{"a", 9}, Message: MessageGossip}, nil)},
+		{"an announce for another address", DropWrongAddress, packet(Header[who]{Dst: who{"c", 0}, Message: MessageAnnounce, Anybody: true}, nil)},
 		{"for somebody else", DropMisaddressed, packet(Header[who]{Dst: who{"c", 1}, Message: MessagePing}, nil)},
 		{"a relay of our own probe", DropSelfRelay, packet(Header[who]{Message: MessageIndirectPing, About: who{"a", 1}}, nil)},
 		{"a relay to ourselves", DropSelfRelay, packet(Header[who]{Message: MessagePingReq, About: who{"a", 1}}, nil)},

@@ -33,6 +33,7 @@ const (
 	DropUnordered                // two identities of one address that do not supersede each other properly
 	DropJump                     // an identity that is not credible, or a record about us implausibly far above our incarnation or metadata
 	DropUnknownField             // an optional field that we do not know
+	DropWrongAddress             // An announce names another address than ours, so its sender cannot join.
 	numDrops
 )
 
@@ -40,7 +41,7 @@ var dropNames = [numDrops]string{
 	"malformed", "too-big", "echo", "misaddressed", "self-relay", "down-sender", "full", "new-rate",
 	"stale-ack", "unasked", "no-relay", "relay-refused", "relay-full", "rate-limited", "too-large",
 	"stale-undead", "defunct", "no-handler", "stale-timer", "old-record", "old-identity", "unordered",
-	"jump", "unknown-field",
+	"jump", "unknown-field", "wrong-address",
 }
 
 // NumDrops is the number of reasons.

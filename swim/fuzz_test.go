@@ -460,7 +460,7 @@ func (f *fuzzed[ID, Addr]) packet(p *tape, codec Codec[ID], who func() ID) []byt
 }
 
 // wholeDrops are the reasons for which nothing but counters may change.
-var wholeDrops = []Drop{DropMalformed, DropTooBig, DropEcho, DropSelfRelay, DropUnasked, DropMisaddressed, DropStaleUndead}
+var wholeDrops = []Drop{DropMalformed, DropTooBig, DropEcho, DropSelfRelay, DropUnasked, DropMisaddressed, DropWrongAddress, DropStaleUndead}
 
 // receive hands over a packet, and checks what a drop or an answer may be.
 func (f *fuzzed[ID, Addr]) receive(data []byte) {

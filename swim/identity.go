@@ -27,7 +27,8 @@ import (
 // It returns the receiver with a counter that supersedes both, or false if there is none.
 type Identity[Self any, Addr comparable] interface {
 	comparable
-	// Addr is where packets go. At most one member has an address at a time.
+	// Addr is where packets go. At most one member has an address at a time. A new member has to
+	// name the address of its seed, so this cannot be a UUID that only the seed knows.
 	Addr() Addr
 	// Supersedes reports whether this identity took the address over from
 	// the older one.

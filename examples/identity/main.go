@@ -107,7 +107,11 @@ func (m *member) Receive(item []byte, _ server) (swim.Key, bool, error) {
 func isFault(err error) bool {
 	var drop swim.Drop
 	if errors.As(err, &drop) {
-		return drop == swim.DropMalformed || drop == swim.DropTooBig || drop == swim.DropFull || drop == swim.DropNoHandler
+		switch drop {
+		case swim.DropMalformed, swim.DropTooBig, swim.DropFull, swim.DropNoHandler, swim.DropWrongAddress:
+			return true
+		}
+		return false
 	}
 	return err != nil && !errors.Is(err, swim.ErrNotConnected) // That only says that the member is alone.
 }
