@@ -35,6 +35,12 @@ type bounds struct {
 // boundsOf returns the bounds for a cluster.
 func boundsOf(wire Wire, nodes, seeds int, configs ...swim.Config) bounds {
 	slow := configs[0].WithDefaults()
+	slow.ForgetAfter = time.Duration(never)
+	for _, c := range configs {
+		if c.ForgetAfter != swim.Off {
+			slow.ForgetAfter = min(slow.ForgetAfter, c.WithDefaults().ForgetAfter)
+		}
+	}
 	for _, c := range configs[1:] {
 		c = c.WithDefaults()
 		slow.Period = max(slow.Period, c.Period)
@@ -49,7 +55,6 @@ func boundsOf(wire Wire, nodes, seeds int, configs ...swim.Config) bounds {
 		slow.Gossip = slower(slow.Gossip, c.Gossip)
 		slow.Announce = slower(slow.Announce, c.Announce)
 		slow.AnnounceDown = slower(slow.AnnounceDown, c.AnnounceDown)
-		slow.ForgetAfter = min(slow.ForgetAfter, c.ForgetAfter)
 		slow.MaxMembers = min(slow.MaxMembers, c.MaxMembers)
 		slow.MaxTombstones = min(slow.MaxTombstones, c.MaxTombstones)
 		slow.MaxNewMembers = min(slow.MaxNewMembers, c.MaxNewMembers)

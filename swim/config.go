@@ -123,7 +123,9 @@ type Config struct {
 	Members int
 
 	// ForgetAfter is how long a down, left or unconfirmed member is remembered. If zero, 24
-	// hours; from Period to 45 days.
+	// hours; from Period to 45 days. With [Off], a member is forgotten only to make room (see
+	// MaxTombstones), and one that is down is contacted until then. A node of package selkie does
+	// not accept Off.
 	ForgetAfter time.Duration
 	// LeaveTimeout bounds how long a leaving member waits until others know. If zero, 5
 	// seconds.
@@ -279,7 +281,7 @@ func (c Config) Validate() error {
 		within("Transmissions.Base", c.Transmissions.Base, Base10, BaseE),
 		within("Transmissions.Least", c.Transmissions.Least, 0, MaxTransmissions),
 		within("Members", c.Members, 1, 1<<30),
-		within("ForgetAfter", c.ForgetAfter, c.Period, 45*day),
+		within("ForgetAfter", c.keepTime(), c.Period, maxKeepTime),
 		within("LeaveTimeout", c.LeaveTimeout, time.Millisecond, day),
 		within("MaxPacket", c.MaxPacket, 64, maxDatagram),
 		within("MaxReceive", c.MaxReceive, 64, maxDatagram),

@@ -51,7 +51,7 @@ func (l *leaver[ID, Addr]) start() {
 // repeatDepartures queues the members that have left lately for our pings. If gossip has missed a member and the whole
 // cluster stops, nobody remains to reconcile with it, and it would report them as down. Rule 7.1.
 func (l *leaver[ID, Addr]) repeatDepartures() {
-	recent := l.now.Add(l.cfg.ForgetAfter - l.cfg.LeaveTimeout)
+	recent := l.now.Add(l.cfg.keepTime() - l.cfg.LeaveTimeout)
 	for slot, r := range l.members.each {
 		if r.state == Left && !l.limits.Terse && l.members.times(slot).until > recent {
 			l.queue.push(slot, priorityOf(r))

@@ -11,12 +11,24 @@ import (
 // of them to forget next. A queue would not do, because tombstones from a sync last for
 // different times. Unconfirmed members are in the heap, too.
 
+// maxKeepTime is the longest time of a tombstone. Its milliseconds fit into [Update.Remaining].
+const maxKeepTime = 45 * 24 * time.Hour
+
+// keepTime returns the time of a new tombstone. If members are never forgotten, that time begins
+// again whenever it is over.
+func (c *Config) keepTime() time.Duration {
+	if c.ForgetAfter == Off {
+		return maxKeepTime
+	}
+	return c.ForgetAfter
+}
+
 // tombstoneTime returns how long to keep a tombstone: as long as configured, or as long
 // as the member that told us of it still does, if that is less.
 func (c *Config) tombstoneTime(remaining uint32) time.Duration {
 	left := time.Duration(remaining) * time.Millisecond
-	if left == 0 || left > c.ForgetAfter {
-		return c.ForgetAfter
+	if left == 0 || left > c.keepTime() {
+		return c.keepTime()
 	}
 	return left
 }

@@ -2,6 +2,7 @@ package swim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -98,4 +99,25 @@ func TestTombstoneIsForgottenAfterTheHeapWasCompacted(t *testing.T) {
 	}
 	c.run(c.cfg.ForgetAfter)
 	c.wantMember("x", "unknown")
+}
+
+// Rule 1.6.
+func TestMembersAreForgottenOnlyForRoomIfForgetAfterIsOff(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	c := newCluster(t, Config{ForgetAfter: Off, MaxTombstones: 2, AnnounceDown: Task{Every: 24 * time.Hour}}, "a")
+	apply := func(updates ...Update[who]) {
+		_ = c.do("a", func(core *Core[who, string], rt Runtime[who]) error {
+			return core.Apply(slices.Values(updates), false, rt)
+		})
+	}
+	expiring := claim("c", 1, Left, 0)
+	expiring.Remaining = 1000
+	apply(claim("b", 1, Down, 0), expiring)
+
+	c.run(year)
+	equal(t, "members after a year", len(slices.Collect(c.core("a").Known())), 2)
+	equal(t, "announces to the lost member", c.core("a").Stats().Sent[MessageAnnounce] > 360, true)
+
+	apply(claim("d", 1, Down, 0))
+	equal(t, "members beyond the limit", len(slices.Collect(c.core("a").Known())), 2)
 }
