@@ -30,8 +30,20 @@ const broadcastHead = "\x01\xffcall\x00\x00\x00"
 
 var errBroadcast = errors.New("selkie: not a broadcast of a node")
 
+// beginItem returns what precedes the payload in an item.
+func beginItem(origin swim.ID) []byte { return link.AppendID([]byte(broadcastHead), origin) }
+
+// MaxBroadcastSize returns the bytes of the largest payload that [Service.Broadcast] accepts.
+func (d *Service) MaxBroadcastSize(self swim.ID) int {
+	b := &d.broadcasts
+	if b.wire.Foreign() {
+		return b.maxItem
+	}
+	return b.maxItem - len(beginItem(self))
+}
+
 func (b *broadcasts) send(self swim.ID, topic string, payload []byte) error {
-	item := link.AppendID([]byte(broadcastHead), self)
+	item := beginItem(self)
 	if most := b.maxItem - len(item); len(payload) > most {
 		return &link.SizeError{What: "the broadcast has", Size: len(payload), Limit: most}
 	}
