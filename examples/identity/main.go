@@ -41,6 +41,13 @@ func (s server) Renew() (server, bool) {
 	return s, s.generation != 0
 }
 
+// RenewPast returns the identity with which a member passes an earlier process at its address. It is
+// optional unless the generations can be more than 65,536 apart.
+func (s server) RenewPast(rival server) (server, bool) {
+	s.generation = max(s.generation, rival.generation)
+	return s.Renew()
+}
+
 func (s server) String() string {
 	return fmt.Sprintf("%v#%d (zone %d, %c)", netip.AddrFrom4(s.ip), s.generation, s.zone, s.role)
 }

@@ -410,6 +410,7 @@ func TestBadConfigurationIsNamed(t *testing.T) {
 			{"Seeds", func(c *selkie.Config) { c.Seeds = []string{":7946"} }},
 			{"Advertise", func(c *selkie.Config) { c.Advertise = "10.0.0.1:no-such-service" }},
 			{"Period", func(c *selkie.Config) { c.Protocol.Period = 1 }},
+			{"ForgetAfter", func(c *selkie.Config) { c.Protocol.ForgetAfter = swim.Off }},
 			{"Wire", func(c *selkie.Config) { c.Wire = selkie.WireFocaPostcard + 1 }},
 		} {
 			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(0)))
