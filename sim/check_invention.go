@@ -105,6 +105,10 @@ func (o *oracle) checkUnexplained(n *Node) {
 // changed is called for each change of a record.
 func (o *oracle) changed(n *Node, c *swim.Change[ID]) {
 	o.coverChange(n, c)
+	isDismissed := o.followDismissal(n, c)
+	if isDismissed {
+		return
+	}
 	o.followSuspicion(n, c)
 	if !c.Knows {
 		return

@@ -30,6 +30,7 @@ var (
 	coverRejoin    = newPoint("rejoin", "A node that was declared down took its next identity.")
 	coverConflict  = newPoint("conflict", "A node reported that another process uses its address.")
 	coverDefunct   = newPoint("defunct", "A node reported its own end.")
+	coverDismissed = newPoint("dismissed", "A node dismissed a member that it only remembered.")
 	coverWithdrawn = newPoint("withdrawn", "A node that held a member down reused its identity.")
 
 	coverRenewed      = newPoint("new identity", "A process went on under another identity.")

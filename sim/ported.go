@@ -29,6 +29,8 @@ func (n *Node) doubtIfPorted() {
 		return
 	}
 	n.seen.doubted = make(map[ID]bool)
+	n.seen.questions = make(map[ID][]question)
+	n.seen.dismissed = make(map[ID]bool)
 	_ = n.Do(func(c *Core, rt swim.Runtime[ID]) error {
 		c.Doubt(rt)
 		return nil

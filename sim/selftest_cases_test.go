@@ -323,6 +323,13 @@ var selfTests = []selfTest{
 		o.fakeReceive(n, packetFrom(m, n, swim.MessageGossip, newUpdate(ID{0, 2}, swim.Alive, 0)))
 		o.checkRefutation(n)
 	}},
+	{"S47", "a dismissal without a question", func(o *oracle, n, _ *Node) {
+		o.checkDismissal(n, ID{1, 7})
+	}},
+	{"S47", "the dismissal of a member that could answer", func(o *oracle, n, m *Node) {
+		n.seen.questions = map[ID][]question{m.seen.id: {{}, {local: n.seen.now, at: o.w.now}}}
+		o.checkDismissal(n, m.seen.id)
+	}},
 	{"S29", "a packet that is parsed differently", func(o *oracle, n, m *Node) {
 		p := packetFrom(n, m, swim.MessageGossip)
 		data, _ := codec.Append(nil, 1400, p)

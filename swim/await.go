@@ -4,7 +4,7 @@ import "time"
 
 // AwaitRestarts gives the members that this core has never heard from some time to come back. Until
 // then it may suspect them, but declares them down only if another member has. Call it after
-// [Core.Apply] of a state that was saved after a leave: the members in it may have left since, and
+// [Core.Restore] of a state that was saved after a leave: the members in it may have left since, and
 // can say so only when they run again.
 func (c *Core[ID, Addr]) AwaitRestarts(d time.Duration, rt Runtime[ID]) {
 	c.begin(rt)

@@ -140,7 +140,7 @@ func (c *Core[ID, Addr]) SetMetadata(version uint64, rt Runtime[ID]) error {
 	return nil
 }
 
-// Apply merges records of another core, or records that were saved earlier. With tell,
+// Apply merges records of another core. For a saved state, use [Core.Restore]. With tell,
 // new ones are gossiped. Records of known members follow the order of truth like all
 // others. A Down about a member that we hold alive only accuses it. How long a record
 // is still remembered counts, but never beyond Config.ForgetAfter. An alive record of

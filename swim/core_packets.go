@@ -144,6 +144,7 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 		if err := c.detector.handleAck(h, r); err != nil {
 			return err
 		}
+		c.rollCall.noteDigest(h.Digest)
 		c.sync.compareDigest(h.Src, h.Digest)
 		c.state.compare(sender, h.StateDigest)
 	case MessageForwardedAck:

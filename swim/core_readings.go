@@ -91,8 +91,8 @@ func (c *Core[ID, Addr]) Known() iter.Seq[Member[ID]] {
 	}
 }
 
-// State yields all records as others get them, and our own record first. [Core.Apply]
-// of another core takes them. The By of an update is valid until the next one. The core
+// State yields all records as others get them, and our own record first. [Core.Restore] and
+// [Core.Apply] take them. The By of an update is valid until the next one. The core
 // must not be changed meanwhile. Doubted members are included, and dismissed ones are not.
 func (c *Core[ID, Addr]) State() iter.Seq[Update[ID]] {
 	return func(yield func(Update[ID]) bool) {

@@ -43,7 +43,9 @@
 //
 //   - List the members: [Core.Self], [Core.Active], [Core.NumActive], [Core.Member] and [Core.Known].
 //   - Spread data: [Core.AddBroadcast], [Core.MaxPayload], [Core.Broadcast], [Core.Gossip] and [Core.SetMetadata].
-//   - Save and restore: [Core.State] and [Core.Apply], then [Core.Doubt], [Core.Doubted] and [Core.Dismiss].
+//   - Save and restore: [Core.State] and [Core.Restore].
+//   - Merge records and doubt them: [Core.Apply], [Core.Doubt], [Core.Doubted], [Core.Dismiss] and
+//     [Core.MayBeCutOff].
 //   - Come back: [Core.ChangeIdentity] and [Core.ReuseIdentity].
 //   - Tune and observe: [Core.Config], [Core.Configure], [Core.Stats], [Core.HandleDial] and [Core.AwaitRestarts].
 //

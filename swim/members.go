@@ -54,7 +54,7 @@ func (m *members[ID, Addr]) replace(slot uint32, member Member[ID]) {
 	m.times(slot).heard = 0
 	r := m.at(slot)
 	r.inc, r.meta = member.Incarnation, member.Metadata
-	r.flags &^= wasDialled | isDoubted
+	r.flags &^= wasDialled | isDoubted | wasDoubted
 	if r.isReached() {
 		r.flags = r.flags&^isVerified | wasReached
 	}

@@ -38,6 +38,7 @@ const (
 	wasListed                             // it was alive at a census (rule 12.5)
 	isEstablished                         // and at a later one, or it has taken our connection
 	isDoubted                             // we only remember it from before an absence (rule 13.1)
+	wasDoubted                            // it was active when our owner last doubted all members (rule 13.4)
 
 	inOrder = inActive | inLost
 )

@@ -208,19 +208,7 @@ func (c *Checker) hasActiveDoubts() bool {
 // mayBeCutOff reports whether at least half of the members are still missing since the node
 // crashed. It cannot tell a power cut from a partition then, so it has to keep their endpoints.
 func (c *Checker) mayBeCutOff(q *inquiry) bool {
-	doubted := 0
-	for m := range c.core.Doubted() {
-		if m.Active() {
-			doubted++
-		}
-	}
-	missing := doubted
-	for id := range q.crashedAmong {
-		if m, _ := c.core.Member(id.Addr()); m.ID == id && m.State == swim.Down {
-			missing++
-		}
-	}
-	return q.crashedAmong != nil && missing >= 1+c.core.NumActive()-doubted
+	return q.crashedAmong != nil && c.core.MayBeCutOff()
 }
 
 // elder returns a member that would know if another one had failed since this node crashed, or

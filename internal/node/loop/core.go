@@ -38,6 +38,7 @@ type Core interface {
 	Held() (to swim.ID, ok bool)
 	Leave(rt swim.Runtime[swim.ID]) error
 	MaxPayload() int
+	MayBeCutOff() bool
 	NumActive() int
 	PreferredRelay() (relay swim.ID, ok bool)
 	Probing() (target swim.ID, isUnanswered bool)
