@@ -39,10 +39,14 @@ func (a *app) argumentOrInput(ctx context.Context, args []string, kind inputKind
 		return []byte(args[0]), nil
 	}
 	data, err := a.readInput(ctx, kind, len(args) > 0)
-	if err == nil && len(data) == 0 {
-		a.warn(fmt.Sprintf("standard input is empty, so the %s is empty: if you mean that, pass '' as the %[1]s", kind.noun))
+	if err != nil || len(data) > 0 {
+		return data, err
 	}
-	return data, err
+	if kind == valueInput { // An unset variable or a failed pipe must not erase a key.
+		return nil, exit.Errorf(exit.Usage, "there is no value, because standard input is empty: to store an empty value, pass '' as the value")
+	}
+	a.warn(fmt.Sprintf("standard input is empty, so the %s is empty: if you mean that, pass '' as the %[1]s", kind.noun))
+	return data, nil
 }
 
 // readInput reads standard input until it ends or the command is interrupted. The agent enforces
