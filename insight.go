@@ -24,6 +24,9 @@ func init() {
 	insight.WatchesOf = func(m any, only *string) any { return mapWatches{m.(*Map), only} }
 	insight.EntriesOf = func(m any) any { return sortedByKey(m.(*Map).list()) }
 	insight.InspectMaps = storage.InspectMaps
+	insight.SetImplicitDir = func(cfg any, path string, whyNone error) {
+		cfg.(*Config).implicitDir = storage.Implicit{Path: path, Err: whyNone}
+	}
 }
 
 // A nodeInsight implements [insight.Node], which documents its methods.

@@ -112,7 +112,7 @@ func (n *Node) Sync(ctx context.Context) error {
 	ctx, cancel := n.loop.UntilClosed(ctx)
 	defer cancel()
 	last := n.maps.replicated.Hurry()
-	if err := n.storage.SyncMaps(ctx); err != nil {
+	if _, err := n.storage.SyncMaps(ctx); err != nil {
 		return err
 	}
 	for {

@@ -26,6 +26,9 @@ type Self struct {
 	// Incomplete, if set, says why the member does not know its cluster, so that it may lack
 	// members, services and keys.
 	Incomplete string `json:"incomplete,omitempty"`
+	// MapsDir is the directory in which an agent saves the maps, once it has any. It is empty if the
+	// agent has none, and for other programs. The problem "storage" says if it cannot be used.
+	MapsDir string `json:"maps_dir,omitempty"`
 	// Transport is "udp" or "tcp". A program that embeds a node leaves it empty unless it has TCP
 	// connections or a certificate.
 	Transport string `json:"transport,omitempty"`

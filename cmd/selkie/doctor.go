@@ -34,7 +34,7 @@ Every active member tests UDP to all others, and TCP and a full-size packet to a
 The command compares their problems, clocks, keys, CAs, revocations and versions, and lists
 drains and the endpoints that are not usable. It also reports the agent's doubtful
 settings, failing event handlers, and seed sources that give no address. If the cluster
-uses leases, it lists their voters and holders. The agent writes a test file to its --data-dir.
+uses leases, it lists their voters and holders. The agent writes a test file beside its maps.
 
 The exit code is 5 if a check fails, and 0 if there are only warnings.`,
 		Args: cobra.NoArgs,

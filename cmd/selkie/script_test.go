@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
@@ -68,7 +69,10 @@ func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
 		Dir:         dir,
 		WorkdirRoot: clitest.SocketDir(t),
-		Setup:       setErrorTexts,
+		Setup: func(env *testscript.Env) error {
+			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, ".state"))
+			return setErrorTexts(env)
+		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": agenttest.Exits[*testscript.TestScript],
 			"addr":  addr,

@@ -80,4 +80,7 @@ var (
 	// InspectMaps returns why a node of a cluster would set the maps in a data directory aside, or
 	// fail to start with them.
 	InspectMaps func(dir, cluster string) (reason string, err error)
+	// SetImplicitDir gives a *selkie.Config without a DataDir a directory that keeps only the maps.
+	// If there is no path because of an error, the node reports that once it has maps.
+	SetImplicitDir func(cfg any, path string, whyNone error)
 )

@@ -36,6 +36,7 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 		Problems:   problems,
 		Incomplete: whyIncomplete(s.node.KnowsCluster()),
 
+		MapsDir:           s.cfg.MapsDir,
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
 		CertificateExpiry: stats.CertificateExpiry.UTC(),
 	}

@@ -37,6 +37,7 @@ type Config struct {
 	Events    *EventLog               // The log must follow the node. If it is nil, the server makes its own.
 	Profile   string                  // Profile names the timing profile.
 	Transport string                  // Transport is "udp" or "tcp". If empty, it is inferred from the node's counters.
+	MapsDir   string                  // MapsDir is where an agent saves the maps.
 	Problems  func() []client.Problem // Problems returns the problems of the program around the node.
 	Warnings  func() []api.Warning    // Warnings returns the warnings of the program.
 	Drainer   Drainer                 // If Drainer is nil, drains go straight to the node.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -51,7 +52,8 @@ type Process struct {
 
 // Start starts a command and captures its standard output and error, except where the caller has
 // redirected them. When the test ends, the process is killed, and its output is logged under the
-// given name if the test has failed.
+// given name if the test has failed. Unless the caller has set XDG_STATE_HOME, each process gets an
+// empty state directory, so that an agent leaves no maps in the user's home.
 func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	t.Helper()
 	return StartIn(t, name, cmd, func(start func()) { start() })
@@ -62,6 +64,7 @@ func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 func StartIn(t testing.TB, name string, cmd *exec.Cmd, do func(start func())) *Process {
 	t.Helper()
 	p := &Process{Cmd: cmd, t: t, name: name, dir: t.TempDir(), exited: make(chan struct{})}
+	cmd.Env = withStateHome(cmd.Environ(), filepath.Join(p.dir, "state"))
 	// Unlike a pipe, a file never blocks the process, and Wait need not wait for children that
 	// inherit it.
 	for stream, writer := range map[string]*io.Writer{"stdout": &cmd.Stdout, "stderr": &cmd.Stderr} {
@@ -86,6 +89,16 @@ func StartIn(t testing.TB, name string, cmd *exec.Cmd, do func(start func())) *P
 		}
 	})
 	return p
+}
+
+// withStateHome replaces the user's state directory in an environment, but not one that the test
+// has chosen.
+func withStateHome(env []string, dir string) []string {
+	const name = "XDG_STATE_HOME"
+	if users, isSet := os.LookupEnv(name); isSet {
+		env = slices.DeleteFunc(env, func(variable string) bool { return variable == name+"="+users })
+	}
+	return append([]string{name + "=" + dir}, env...) // The last value of a variable counts.
 }
 
 // Stdout returns the standard output that has been captured so far.

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"slices"
 	"testing"
 )
 
@@ -41,6 +42,16 @@ func TestUnmetExpectationsFailTheTest(t *testing.T) {
 		running.Wait()
 		if !strings.Contains(recorder.failure, want) {
 			t.Errorf("the failure is %q, want %q", recorder.failure, want)
+		}
+	}
+}
+
+func TestProcessesDoNotGetTheUsersStateDirectory(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", "users")
+	for given, want := range map[string]string{"": "own", "XDG_STATE_HOME=users": "own", "XDG_STATE_HOME=chosen": "chosen"} {
+		cmd := exec.Cmd{Env: withStateHome([]string{given}, "own")}
+		if env := cmd.Environ(); !slices.Contains(env, "XDG_STATE_HOME="+want) {
+			t.Errorf("%q becomes %q", given, env)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package storage keeps a node's data directory: the saved members, their names and tags, and the
-// journal of the maps.
+// journal of the maps. An agent without one has an [Implicit] directory.
 //
 // A nil [Dir] stands for a node without a directory, and does nothing. Open, Connect, Start and
 // Restore are called before the loop runs, and Err after it has ended. SyncMaps and SetAside wait

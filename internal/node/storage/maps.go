@@ -44,6 +44,8 @@ func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, erro
 		Path: filepath.Join(cfg.Path, mapsFileName), Label: cfg.Credentials.Cluster(), Admit: cfg.Hooks.Write,
 		Load:    func(record []byte) error { return store.Load(now, record) },
 		Running: cfg.Env.Running,
+		IsNew:   cfg.claim != nil && !cfg.claim.isLoaded,
+		Prepare: cfg.claim.take,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("selkie: Config.DataDir: %w", err)

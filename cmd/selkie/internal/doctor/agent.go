@@ -87,6 +87,8 @@ func disk(e *Evidence) (found []Finding) {
 	switch {
 	case d == nil:
 		return skipped("this program or version does not test its disk")
+	case d.Dir == "" && e.Self.MapsDir != "":
+		return skipped("there is no --data-dir, and no maps are saved in " + e.Self.MapsDir + " yet")
 	case d.Dir == "":
 		return skipped("there is no --data-dir: after a restart the agent needs a seed, and gets the maps from others")
 	case d.Error != "":

@@ -32,12 +32,17 @@ type Config struct {
 	// Running returns for how long the process has run, so that its pauses are not blamed on the
 	// disk.
 	Running func() time.Duration
+	// IsNew makes the journal start empty, without looking at the file.
+	IsNew bool
+	// Prepare, if set, is called before the directory is written to. Its error fails that write.
+	Prepare func() error
 }
 
 // A Journal is an open file. Its methods may be called concurrently.
 type Journal struct {
 	label        string
 	running      func() time.Duration
+	prepare      func() error
 	wake, urgent chan struct{}
 
 	// Only Run may use the following three fields.
@@ -82,6 +87,13 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 	j := &Journal{
 		label: cfg.Label, running: cfg.Running, file: file{path: cfg.Path, admit: cfg.Admit},
 		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), attempt: make(chan struct{}),
+	}
+	j.prepare = cfg.Prepare
+	if j.prepare == nil {
+		j.prepare = func() error { return nil }
+	}
+	if cfg.IsNew {
+		return j, nil, nil
 	}
 	isRefused := false
 	c, err := read(cfg.Path, cfg.Label, func(record []byte) { isRefused = cfg.Load(record) != nil || isRefused })
@@ -163,6 +175,10 @@ func Inspect(path, label string) (reason string, err error) {
 // SetAside writes records to a backup file in the journal's directory and format, and returns the
 // file's name.
 func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
+	err := j.prepare()
+	if err != nil {
+		return "", err
+	}
 	return durable.WriteAside(j.file.path, func(out io.Writer) error {
 		_, err := writeFrames(out, appendFrame([]byte(header), 0, []byte(j.label)), 0, records)
 		return err
@@ -286,13 +302,15 @@ func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 		return nil
 	}
 	anew := overflow || j.file.size == 0
-	if !anew {
+	err = j.prepare()
+	isPrepared := err == nil
+	if isPrepared && !anew {
 		err = j.append(records, size)
 		if anew = errors.Is(err, fs.ErrNotExist); anew {
 			j.lose()
 		}
 	}
-	if anew {
+	if isPrepared && anew {
 		j.awaitCompaction()
 		j.compact(snapshot)
 		err = j.endCompaction(<-j.compaction.done)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 )
@@ -23,6 +24,7 @@ const (
 // a disk may hang.
 type Test struct {
 	dir     string
+	isLazy  bool // The directory is created only when it is needed.
 	write   func(path string) error
 	running atomic.Pointer[diskRun]
 }
@@ -32,8 +34,13 @@ type diskRun struct {
 	result api.Disk // result may be read once done is closed.
 }
 
-// NewTest returns the test of a directory, which is empty without --data-dir.
+// NewTest returns the test of a directory, which is empty if the agent has none.
 func NewTest(dir string) *Test { return &Test{dir: dir, write: writeAndRemove} }
+
+// NewTestOnceCreated is like NewTest, but tests nothing until the directory exists.
+func NewTestOnceCreated(dir string) *Test {
+	return &Test{dir: dir, isLazy: true, write: writeAndRemove}
+}
 
 // ServeHTTP implements [http.Handler].
 func (d *Test) ServeHTTP(w http.ResponseWriter, _ *http.Request) { server.Answer(w, d.run()) }
@@ -65,6 +72,9 @@ func (d *Test) start() *diskRun {
 		r.result = api.Disk{Dir: d.dir, WriteSeconds: time.Since(began).Seconds(), FreeBytes: freeBytes(d.dir)}
 		if err != nil {
 			r.result.Error = err.Error()
+		}
+		if d.isLazy && !safefile.Exists(d.dir) {
+			r.result = api.Disk{}
 		}
 		d.running.Store(nil)
 		close(r.done)

@@ -39,6 +39,10 @@ func (v *validator) foreseeStart(ctx context.Context, p *Plan) error {
 
 func (v *validator) foreseeSavedData(p *Plan) error {
 	dir := p.node.DataDir
+	// An implicit directory that cannot be written to stops nothing.
+	if implicit, _ := p.ImplicitDir(); implicit != "" && safefile.CheckDir(implicit) == nil {
+		dir = implicit
+	}
 	if dir == "" {
 		return nil
 	}

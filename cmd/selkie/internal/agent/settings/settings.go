@@ -101,7 +101,7 @@ func newSettings() *Settings {
 	s.transport.on(f)
 	f.BoolVar(&s.readable, ReadableFlag, false, "accept key and token files that every user can read")
 	f.BoolVar(&s.insecure, "insecure", false, "allow unencrypted traffic with other machines")
-	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart")
+	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart; by default only the maps are kept, in the user's state directory; '' keeps nothing")
 	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http[s]://host:port in addition to the default, a Unix socket named after the port")
 	f.StringVar(&s.adminCert, adminCertFlag, "", "PEM certificate and chain for --admin https://; read again when it changes")
 	f.StringVar(&s.adminKey, adminKeyFlag, "", "PEM private key of --admin-tls-cert")
@@ -312,11 +312,14 @@ func (s *Settings) differs(o *Settings) []string {
 	return names
 }
 
-// effect returns the value of a flag in a form that can be compared. Two flags have a default that
-// depends on others.
+// effect returns the value of a flag in a form that can be compared. Three flags have a default
+// that depends on others.
 func (s *Settings) effect(flag string) string {
 	if (flag == "leave-timeout" || flag == "restart-grace") && s.given[flag] == "" {
 		return ""
+	}
+	if flag == "data-dir" && s.dataDir == "" && s.given[flag] != "" {
+		return "\x00" // No directory is wanted, and no path has this character.
 	}
 	return s.flags.Lookup(flag).Value.String()
 }

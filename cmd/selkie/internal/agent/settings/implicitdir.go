@@ -1,0 +1,79 @@
+package settings
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+
+	"github.com/selkie-go/selkie/internal/input"
+)
+
+// This file chooses the directory in which an agent without --data-dir keeps the maps.
+
+// ImplicitDir returns the directory for the maps of an agent without --data-dir, which need not
+// exist. The path is empty if the agent wants none, and with an error if its user has no home.
+func (p *Plan) ImplicitDir() (string, error) {
+	isChosen := p.set.dataDir != "" || p.set.given["data-dir"] != ""
+	// With a random port, the next run could not tell its own directory from those of others.
+	if isChosen || p.bind.Port() == 0 || p.node.Wire.Foreign() {
+		return "", nil
+	}
+	base, err := userStateDir(runtime.GOOS, os.Getenv)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(base, "selkie", implicitName(p.node.Cluster, p.set.bind, p.bind)), nil
+}
+
+// userStateDir returns the directory in which an operating system keeps the state of a user's
+// programs. It fails if the home does not exist, so that the agent never creates one.
+func userStateDir(system string, getenv func(string) string) (string, error) {
+	if dir := getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return dir, nil
+	}
+	variable, below := "HOME", ".local/state"
+	switch system {
+	case "darwin":
+		below = "Library/Application Support"
+	case "windows":
+		variable, below = "LocalAppData", ""
+	}
+	home := getenv(variable)
+	if !filepath.IsAbs(home) {
+		return "", errors.New("the variable " + variable + " names no home directory")
+	}
+	if _, err := os.Stat(home); err != nil {
+		return "", fmt.Errorf("the home directory cannot be used: %w", err)
+	}
+	return filepath.Join(home, below), nil
+}
+
+// unportable matches the characters that some file systems refuse or take for others.
+var unportable = regexp.MustCompile(`[^a-z0-9._-]`)
+
+// implicitName returns a file name that differs for agents that can run side by side, and for
+// clusters. bind is the setting, and bound is its address.
+func implicitName(cluster, bind string, bound netip.AddrPort) string {
+	host := bound.Addr().String()
+	written, _ := input.Split(bind, bound.Port()) // The setting was validated.
+	if _, isIP := written.Literal(); !isIP && !bound.Addr().IsLoopback() {
+		host = written.Host // An interface, a subnet or a host name may get another address.
+	}
+	return fmt.Sprintf("%s@%s_%d", portable(cluster), portable(host), bound.Port())
+}
+
+// portable returns a text as a part of a file name. If it has to change the text, it adds a hash.
+func portable(text string) string {
+	const longest = 64
+	plain := unportable.ReplaceAllString(text, "_")
+	if plain == text && len(text) <= longest {
+		return text
+	}
+	hash := sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%.*s+%x", longest, plain, hash[:4])
+}
