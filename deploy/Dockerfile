@@ -14,6 +14,9 @@ RUN mkdir -p /out/run/selkie /out/run/user /out/var/lib/selkie && chown 65532:65
 FROM scratch
 COPY --from=build /out /
 USER 65532:65532
+# Without --data-dir, the agent keeps the maps below $XDG_STATE_HOME/selkie.
+ENV XDG_STATE_HOME=/var/lib
+VOLUME /var/lib/selkie
 EXPOSE 7946/udp 7946/tcp
 ENTRYPOINT ["/usr/bin/selkie"]
 CMD ["agent"]

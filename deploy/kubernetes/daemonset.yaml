@@ -56,6 +56,8 @@ spec:
           value: http://:7947
         - name: SELKIE_ADMIN_TOKEN_FILE
           value: /etc/selkie/token
+        - name: SELKIE_DATA_DIR
+          value: /var/lib/selkie
         ports:
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
@@ -77,6 +79,7 @@ spec:
             drop: [ALL]
         volumeMounts:
         - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
+        - {name: data, mountPath: /var/lib/selkie}
       volumes:
       - name: secrets
         secret:
@@ -85,3 +88,5 @@ spec:
           items:
           - {key: key, path: key}
           - {key: token, path: token}
+      - name: data
+        emptyDir: {} # outlasts a restart of the container, but not the pod

@@ -50,6 +50,8 @@ spec:
           value: http://:7947
         - name: SELKIE_ADMIN_TOKEN_FILE
           value: /etc/selkie/token
+        - name: SELKIE_DATA_DIR
+          value: /var/lib/selkie
         ports:
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
         - {name: admin, containerPort: 7947}
@@ -69,6 +71,7 @@ spec:
         volumeMounts:
         - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
         - {name: ca, mountPath: /etc/selkie-ca, readOnly: true}
+        - {name: data, mountPath: /var/lib/selkie}
       volumes:
       - name: secrets
         projected:
@@ -88,3 +91,10 @@ spec:
           name: selkie-ca
           items:
           - {key: ca.crt, path: ca.crt}
+  volumeClaimTemplates:
+  - metadata:
+      name: data
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests: {storage: 1Gi}

@@ -47,6 +47,8 @@ spec:
           value: http://:7947
         - name: SELKIE_ADMIN_TOKEN_FILE
           value: /etc/selkie/token
+        - name: SELKIE_DATA_DIR
+          value: /var/lib/selkie
         ports:
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
@@ -66,6 +68,7 @@ spec:
             drop: [ALL]
         volumeMounts:
         - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
+        - {name: data, mountPath: /var/lib/selkie}
       volumes:
       - name: secrets
         secret:
@@ -74,3 +77,10 @@ spec:
           items:
           - {key: key, path: key}
           - {key: token, path: token}
+  volumeClaimTemplates:
+  - metadata:
+      name: data
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests: {storage: 1Gi}

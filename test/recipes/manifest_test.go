@@ -118,7 +118,7 @@ func TestManifestsFitTogether(t *testing.T) {
 }
 
 // A rollout of a DaemonSet replaces all unready pods at once, so a pod must stay ready once it has the maps.
-func TestPodsOfTheDaemonSetDifferOnlyInStayingReady(t *testing.T) {
+func TestPodsOfTheDaemonSetDifferOnlyInStayingReadyAndTheirDisks(t *testing.T) {
 	all := manifests(t)
 	agent := at(all, "DaemonSet.spec.template.spec.containers.0").(map[string]any)
 	probe, _ := agent["startupProbe"].(map[string]any)
@@ -128,8 +128,35 @@ func TestPodsOfTheDaemonSetDifferOnlyInStayingReady(t *testing.T) {
 	delete(probe, "failureThreshold")
 	delete(agent, "startupProbe")
 	agent["readinessProbe"] = probe
+	pod := at(all, "DaemonSet.spec.template.spec").(map[string]any)
+	pod["volumes"] = slices.DeleteFunc(pod["volumes"].([]any), func(volume any) bool { return at(volume, "emptyDir") != nil })
 	if got, want := at(all, "DaemonSet.spec.template"), at(all, "StatefulSet.spec.template"); !reflect.DeepEqual(got, want) {
 		t.Errorf("the pods are %v, want %v", got, want)
+	}
+}
+
+func TestEveryWorkloadHasAVolumeForItsDataDirectory(t *testing.T) {
+	all := manifests(t)
+	for kind, volume := range map[string]string{
+		"StatefulSet": "volumeClaimTemplates.0.metadata.name",
+		"TLSSet":      "volumeClaimTemplates.0.metadata.name",
+		"DaemonSet":   "template.spec.volumes.1.name",
+	} {
+		agent := at(all, kind+".spec.template.spec.containers.0")
+		var dir, mounted any
+		for _, variable := range at(agent, "env").([]any) {
+			if at(variable, "name") == "SELKIE_DATA_DIR" {
+				dir = at(variable, "value")
+			}
+		}
+		for _, mount := range at(agent, "volumeMounts").([]any) {
+			if at(mount, "name") == at(all, kind+".spec."+volume) {
+				mounted = at(mount, "mountPath")
+			}
+		}
+		if dir == nil || dir != mounted {
+			t.Errorf("%s has its data in %v, and its volume at %v", kind, dir, mounted)
+		}
 	}
 }
 

@@ -1,5 +1,5 @@
-# A JSON patch for either StatefulSet, after volume.yaml. It makes the three agents voters, and runs a
-# job in one pod at a time. docs/agent/kubernetes.md shows how to apply it.
+# A JSON patch for either StatefulSet. It makes the three agents voters, and runs a job in one
+# pod at a time. docs/agent/kubernetes.md shows how to apply it.
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --voters=selkie-0,selkie-1,selkie-2

@@ -33,6 +33,8 @@ var imageDirectories = []tar.Header{
 
 // runConfig says how an engine runs the image. The OCI specification has these names.
 type runConfig struct {
+	Env          []string            `json:"Env"`
+	Volumes      map[string]struct{} `json:"Volumes"`
 	User         string              `json:"User"`
 	ExposedPorts map[string]struct{} `json:"ExposedPorts"`
 	Entrypoint   []string            `json:"Entrypoint"`
@@ -100,6 +102,7 @@ func writeImage(out io.Writer, files fs.FS, version, arch string, created time.T
 		Config: runConfig{
 			User: "65532:65532", ExposedPorts: map[string]struct{}{"7946/udp": {}, "7946/tcp": {}},
 			Entrypoint: []string{"/usr/bin/selkie"}, Cmd: []string{"agent"},
+			Env: []string{"XDG_STATE_HOME=/var/lib"}, Volumes: map[string]struct{}{"/var/lib/selkie": {}},
 			Labels: map[string]string{"org.opencontainers.image.source": home, "org.opencontainers.image.version": tag},
 		},
 	}))

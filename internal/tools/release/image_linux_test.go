@@ -80,6 +80,8 @@ func TestImageRunsAsThatOfTheDockerfile(t *testing.T) {
 	assert.Equal(t, "USER", c.User, instruction(t, "USER"))
 	assert.Equal(t, "ENTRYPOINT", fmt.Sprintf("%q", c.Entrypoint), instruction(t, "ENTRYPOINT"))
 	assert.Equal(t, "CMD", fmt.Sprintf("%q", c.Cmd), instruction(t, "CMD"))
+	assert.Equal(t, "ENV", c.Env, []string{instruction(t, "ENV")})
+	assert.Equal(t, "VOLUME", slices.Sorted(maps.Keys(c.Volumes)), []string{instruction(t, "VOLUME")})
 	assert.Equal(t, "EXPOSE", slices.Sorted(maps.Keys(c.ExposedPorts)), slices.Sorted(strings.FieldsSeq(instruction(t, "EXPOSE"))))
 	contents, headers := unpack(t, layer)
 	program := strings.TrimPrefix(c.Entrypoint[0], "/")

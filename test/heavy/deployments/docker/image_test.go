@@ -45,6 +45,18 @@ func TestImageRunsAsAnyUserAndWithAReadOnlyRoot(t *testing.T) {
 		})
 	}
 
+	t.Run("maps outlast a restart without any setting", func(t *testing.T) {
+		t.Parallel()
+		shell := recipe.NewShell(t, t.TempDir())
+		startAgent(t, shell, "--read-only --tmpfs /tmp")
+		shell.Run(`docker exec "$AGENT" selkie map set settings rate 100`)
+		stopAgent(t, shell)
+		shell.Run(`docker start "$AGENT"; docker exec "$AGENT" selkie wait --ready --timeout 1m`)
+		if value := shell.Run(`docker exec "$AGENT" selkie map get settings rate`); strings.TrimSpace(value) != "100" {
+			t.Errorf("after the restart, the value is %q", value)
+		}
+	})
+
 	t.Run("read-only without a mount", func(t *testing.T) {
 		t.Parallel()
 		// The agent runs until its input ends, which is at once, and then leaves with exit code 0.

@@ -84,9 +84,8 @@ func TestDaemonSetServesHTTPSAndRenewsItsCertificate(t *testing.T) {
 func TestJobGetsItsLeaseOverHTTPS(t *testing.T) {
 	forEach(t, []workload{statefulSet}, func(t *testing.T, n *namespace) {
 		sink, lines := collectLines(t)
-		n.provideVolumes()
 		n.chooseHTTPS()
-		n.Follow(addVolume, createAppSecret, addJob, addHTTPSToJob)
+		n.Follow(createAppSecret, addJob, addHTTPSToJob)
 		n.provideJob(recipe.Job(sink))
 		n.Follow(apply, awaitRollout)
 		recipe.AwaitRuns(t, 1, lines)

@@ -72,8 +72,7 @@ func (n *namespace) wantNoRestarts() {
 func TestJobUnderALeaseIsHandedOverAtOnce(t *testing.T) {
 	forEach(t, []workload{statefulSet, tlsSet}, func(t *testing.T, n *namespace) {
 		sink, lines := collectLines(t)
-		n.provideVolumes()
-		n.Follow(addVolume, createAppSecret, addJob)
+		n.Follow(createAppSecret, addJob)
 		n.provideJob(recipe.Job(sink))
 		n.rollOut()
 		runs := recipe.AwaitRuns(t, 1, lines)

@@ -57,6 +57,7 @@ func newNamespace(t *testing.T, w workload) *namespace {
 		kubectl create namespace "$NAMESPACE"
 		kubectl label namespace "$NAMESPACE" pod-security.kubernetes.io/enforce=restricted`, name, image))
 	t.Cleanup(n.remove)
+	n.provideVolumes()
 	n.pods = watchPods(t, name)
 	return n
 }

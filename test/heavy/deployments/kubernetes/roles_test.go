@@ -25,7 +25,6 @@ func (n *namespace) appToken() string {
 func (n *namespace) startJob() (holder pod, lines func() string) {
 	n.t.Helper()
 	sink, lines := collectLines(n.t)
-	n.provideVolumes()
 	n.provideJob(recipe.Job(sink))
 	n.rollOut()
 	runs := recipe.AwaitRuns(n.t, 1, lines)
@@ -59,7 +58,7 @@ func (n *namespace) wantNoKeyOrSocket(p pod) {
 func TestJobNeedsOnlyTheAppToken(t *testing.T) {
 	forEach(t, []workload{statefulSet}, func(t *testing.T, n *namespace) {
 		n.Run(fmt.Sprintf("sed -i 's/lead, report,/& --ttl=%v,/' deploy/kubernetes/patches/lead.yaml", jobTTL))
-		n.Follow(addVolume, createAppSecret, addJob)
+		n.Follow(createAppSecret, addJob)
 		holder, lines := n.startJob()
 		started := lines()
 		old := n.appToken()
@@ -101,7 +100,6 @@ func TestJobNeedsOnlyTheAppToken(t *testing.T) {
 // Without lead-app-token.yaml, lead.yaml gives the job the admin token.
 func TestJobWithoutTheAppSecretRunsAndHasNoKey(t *testing.T) {
 	forEach(t, []workload{statefulSet, tlsSet}, func(t *testing.T, n *namespace) {
-		n.Follow(addVolume)
 		n.Run(`kubectl patch --local -f "$MANIFEST" --type json --patch-file deploy/kubernetes/patches/lead.yaml -o yaml >selkie-lead.yaml
 			MANIFEST=selkie-lead.yaml`)
 		holder, _ := n.startJob()

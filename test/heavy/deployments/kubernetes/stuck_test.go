@@ -63,7 +63,7 @@ func (n *namespace) stopped(old []pod) error {
 // stops at a later pod, at the latest at the last.
 func TestRolloutStopsAtAWrongSeedName(t *testing.T) {
 	const right, wrong = "--join=selkie:7946", "--join=selkei:7946"
-	forEach(t, workloads, func(t *testing.T, n *namespace) {
+	forEach(t, withoutVolumes, func(t *testing.T, n *namespace) {
 		n.rollOut()
 		n.writeEntry()
 		n.guardEntry()
@@ -122,7 +122,7 @@ func (n *namespace) podsWithArgument(argument string) (ready, unready []pod) {
 // This test is not parallel, and handles all workloads itself, because they share one DNS server.
 func TestRolloutStopsWhileDNSIsDown(t *testing.T) {
 	var all []*namespace
-	for _, w := range workloads {
+	for _, w := range withoutVolumes {
 		n := prepare(t, w)
 		n.Follow(apply)
 		all = append(all, n)

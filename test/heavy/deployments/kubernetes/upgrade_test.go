@@ -24,6 +24,14 @@ func (n *namespace) installRelease() {
 	n.finishRollout()
 }
 
+// lacksClaims reports whether the manifest claims volumes, and the running workload does not.
+func (n *namespace) lacksClaims() bool {
+	n.t.Helper()
+	const claims = " -o jsonpath='{.spec.volumeClaimTemplates}'"
+	running := n.Run(`kubectl get "$WORKLOAD"` + claims)
+	return running == "" && n.Run(`kubectl create --dry-run=client -f "$MANIFEST"`+claims) != ""
+}
+
 func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
 	t.Parallel()
 	for _, w := range workloads {
@@ -36,7 +44,12 @@ func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
 			key, token, old := n.secret("key"), n.secret("token"), n.readyPods()
 
 			n.guardEntry()
-			n.rollOut()
+			if n.lacksClaims() {
+				n.Follow(replaceSet)
+				n.finishRollout()
+			} else {
+				n.rollOut()
+			}
 			n.wantReplaced(old)
 			n.wantEntry()
 			if n.secret("key") != key || n.secret("token") != token {
@@ -45,6 +58,46 @@ func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
 			if images := n.Run("kubectl get pods -o jsonpath='{.items[*].spec.containers[*].image}' | xargs -n 1 | sort -u"); images != image+"\n" {
 				t.Errorf("the pods run %s", images)
 			}
+			if w.name != daemonSet.name {
+				n.wantEntryAfterAStopOfAllPods()
+			}
 		})
 	}
+}
+
+func TestUpgradeWithoutVolumesKeepsTheMaps(t *testing.T) {
+	t.Parallel()
+	n := newNamespace(t, setWithoutVolumes)
+	n.Follow(chooseStatefulSet)
+	n.installRelease()
+	if !n.lacksClaims() {
+		t.Skip("the release claims volumes")
+	}
+	n.writeEntry()
+	old := n.readyPods()
+
+	n.guardEntry()
+	n.Follow(removeVolumes)
+	n.rollOut()
+	n.wantReplaced(old)
+	n.wantEntry()
+}
+
+func (n *namespace) wantEntryAfterAStopOfAllPods() {
+	n.t.Helper()
+	n.scaleToZero()
+	n.Run(n.workload.start)
+	n.finishRollout()
+	n.wantEntry()
+}
+
+func TestVolumesCanBeAddedToRunningPods(t *testing.T) {
+	forEach(t, []workload{setWithoutVolumes}, func(_ *testing.T, n *namespace) {
+		n.rollOut()
+		n.writeEntry()
+		n.guardEntry()
+		n.Follow(chooseStatefulSet, replaceSet)
+		n.finishRollout()
+		n.wantEntryAfterAStopOfAllPods()
+	})
 }

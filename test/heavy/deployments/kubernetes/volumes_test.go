@@ -35,8 +35,6 @@ END`, i, i+1))
 
 func TestMapsOnVolumesSurviveAStopOfAllPods(t *testing.T) {
 	forEach(t, []workload{statefulSet, tlsSet}, func(t *testing.T, n *namespace) {
-		n.provideVolumes()
-		n.Follow(addVolume)
 		n.rollOut()
 		n.writeEntry()
 		n.guardEntry()
@@ -61,22 +59,6 @@ func TestMapsOnVolumesSurviveAStopOfAllPods(t *testing.T) {
 				}
 			}
 		}
-	})
-}
-
-func TestVolumesCanBeAddedToRunningPods(t *testing.T) {
-	forEach(t, []workload{statefulSet}, func(_ *testing.T, n *namespace) {
-		n.provideVolumes()
-		n.rollOut()
-		n.writeEntry()
-		n.guardEntry()
-		n.Follow(addVolume, replaceSet)
-		n.finishRollout()
-
-		n.scaleToZero()
-		n.Run(n.workload.start)
-		n.finishRollout()
-		n.wantEntry()
 	})
 }
 

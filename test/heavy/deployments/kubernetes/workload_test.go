@@ -30,6 +30,11 @@ var (
 		`kubectl patch "$WORKLOAD" -p '{"spec":{"template":{"spec":{"nodeSelector":null}}}}'`,
 	}
 	workloads = []workload{statefulSet, tlsSet, daemonSet}
+
+	// The new pods of these workloads remember no members, so they depend on their seeds.
+	setWithoutVolumes    = workload{"no-volumes", []recipe.Block{chooseStatefulSet, removeVolumes}, scaleDown, scaleUp}
+	tlsSetWithoutVolumes = workload{"tls-no-volumes", []recipe.Block{makeCertificates, chooseTLS, removeVolumes}, scaleDown, scaleUp}
+	withoutVolumes       = []workload{setWithoutVolumes, tlsSetWithoutVolumes, daemonSet}
 )
 
 // forEach runs a scenario for some workloads side by side. Each gets a namespace with the Secret,
