@@ -2,7 +2,7 @@
 #
 #	docker build -f deploy/Dockerfile -t selkie .
 #
-# It runs as any user. With a read-only root, mount a directory for the agent's socket: --tmpfs /tmp.
+# It runs as any user. With a read-only root, mount a directory for the agent's socket: --tmpfs /run/user.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .

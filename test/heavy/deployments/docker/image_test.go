@@ -48,7 +48,7 @@ func TestImageRunsAsAnyUserAndWithAReadOnlyRoot(t *testing.T) {
 	t.Run("maps outlast a restart without any setting", func(t *testing.T) {
 		t.Parallel()
 		shell := recipe.NewShell(t, t.TempDir())
-		startAgent(t, shell, "--read-only --tmpfs /tmp")
+		startAgent(t, shell, "--read-only --tmpfs /run/user")
 		shell.Run(`docker exec "$AGENT" selkie map set settings rate 100`)
 		stopAgent(t, shell)
 		shell.Run(`docker start "$AGENT"; docker exec "$AGENT" selkie wait --ready --timeout 1m`)
