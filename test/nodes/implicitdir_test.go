@@ -166,3 +166,20 @@ func TestStartWaitsForThePreviousHolderOfAnImplicitDirectory(t *testing.T) {
 		s.wantRate(s.start("10.0.0.2:7946"), "100")
 	})
 }
+
+func TestOnlyAUsableImplicitDirectoryCountsAsACopy(t *testing.T) {
+	withImplicitSite(t, func(t *testing.T, s implicitSite) {
+		obstacle := filepath.Dir(s.dir)
+		assert.Must(t, os.WriteFile(obstacle, nil, 0o600))
+		a := s.start("10.0.0.1:7946")
+		time.Sleep(time.Minute)
+		s.setRate(a, "100")
+		assert.WantError(t, "Sync without a disk", a.Sync(t.Context()), selkie.ErrUnconfirmed)
+		assert.Must(t, insight.Of(a).AwaitKept(t.Context()))
+
+		assert.Must(t, os.Remove(obstacle))
+		assert.Must(t, a.Sync(t.Context()))
+		_, err := os.Stat(filepath.Join(s.dir, "maps"))
+		assert.Must(t, err)
+	})
+}

@@ -144,8 +144,8 @@ func (c *claim) Close() error {
 	return c.lock.Close()
 }
 
-// isHeld reports whether the node has a directory to which it may write. Any goroutine may call it.
-func (s *Dir) isHeld() bool { return s != nil && s.cfg.claim.isHeld() }
+// IsHeld reports whether the node has a directory to which it may write. Any goroutine may call it.
+func (s *Dir) IsHeld() bool { return s != nil && s.cfg.claim.isHeld() }
 
 // reportUnclaimed reports why the maps are not saved in the implicit directory.
 func (s *Dir) reportUnclaimed(now time.Time, cause error) {
