@@ -52,10 +52,11 @@ func (n *Node) Sync(ctx context.Context) error {
 // to give if the node is closed while it looks for its cluster.
 func (n *Node) syncOnce(ctx context.Context, notReady error) error {
 	last := n.maps.replicated.Hurry()
-	if err := n.storage.SyncMaps(ctx); err != nil {
+	isSaved, err := n.storage.SyncMaps(ctx)
+	if err != nil {
 		return err
 	}
-	err := n.awaitOtherMember(ctx, last, n.storage != nil)
+	err = n.awaitOtherMember(ctx, last, isSaved)
 	if err != nil && n.isClosed() && notReady != nil {
 		return n.unconfirmed(notReady, ErrClosed)
 	}
@@ -170,30 +171,42 @@ func (n *Node) awaitKept(ctx context.Context) error {
 	if n.storage == nil {
 		return n.awaitOtherMember(ctx, last, true)
 	}
-	if !n.adapter.Members().HasActive() {
-		return n.storage.SyncMaps(ctx)
+	var isKept bool
+	var err error
+	if n.adapter.Members().HasActive() {
+		isKept, err = n.awaitDiskOrMember(ctx, last)
+	} else {
+		isKept, err = n.storage.SyncMaps(ctx)
 	}
-	return n.awaitDiskOrMember(ctx, last)
+	if isKept || err != nil {
+		return err
+	}
+	return n.awaitOtherMember(ctx, last, true) // The node cannot get its implicit directory.
 }
 
-// awaitDiskOrMember returns nil as soon as the disk or another member has our writes up to last.
-// Either may hang. If both fail, the error is that of the disk.
-func (n *Node) awaitDiskOrMember(ctx context.Context, last uint64) error {
+// awaitDiskOrMember returns true as soon as the disk or another member has our writes up to last.
+// Either may hang. If both fail, the error is that of the disk, if there is one.
+func (n *Node) awaitDiskOrMember(ctx context.Context, last uint64) (bool, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	saved := make(chan error, 1)
+	type result struct {
+		isSaved bool
+		err     error
+	}
+	saved := make(chan result, 1)
 	go func() {
-		err := n.storage.SyncMaps(ctx)
-		if err == nil {
+		isSaved, err := n.storage.SyncMaps(ctx)
+		if isSaved {
 			cancel()
 		}
-		saved <- err
+		saved <- result{isSaved, err}
 	}()
 	isConfirmed, _ := n.maps.replicated.Sync(ctx, last) // Without a confirmation, the disk decides.
 	if isConfirmed {
-		return nil
+		return true, nil
 	}
-	return <-saved
+	disk := <-saved
+	return disk.isSaved, disk.err
 }
 
 // lastWritesTime is how long Close waits for another member to confirm our writes.
@@ -207,7 +220,7 @@ func (n *Node) sendLastWrites() {
 	ctx, cancel := context.WithTimeout(n.loop.Context(), lastWritesTime)
 	defer cancel()
 	isInVain := !n.maps.replicated.Flush(ctx) && n.members.view().listsOthers()
-	if isInVain && n.storage == nil {
+	if isInVain && !n.storage.IsHeld() {
 		n.log.Warn("the last writes may be lost, because no other member has confirmed them")
 	}
 }
