@@ -178,3 +178,27 @@ func TestSilentSeedsCostALoneMemberLittleMemory(t *testing.T) {
 		}
 	})
 }
+
+// With -v, this prints the figure of docs/performance.md.
+func TestHundredsOfMembersThatStartAtOnceSoonKnowEachOther(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := nodetest.NewSimulatedLAN()
+		began := time.Now()
+		var nodes []*selkie.Node
+		for i := range long.Pick(20, 200) {
+			nodes = append(nodes, joinThrough(t, network, i, 0))
+		}
+		for _, n := range nodes {
+			wantReadyWithin(t, n, time.Second)
+		}
+		t.Logf("all are ready after %v", time.Since(began))
+
+		lacksMembers := func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) < len(nodes) }
+		for slices.ContainsFunc(nodes, lacksMembers) && time.Since(began) < time.Minute {
+			time.Sleep(10 * time.Millisecond)
+		}
+		t.Logf("all know each other after %v", time.Since(began))
+		assert.AtMost(t, "the time until all know each other", time.Since(began), 2*time.Second)
+	})
+}
