@@ -300,6 +300,7 @@ func TestUnrelatedGroupsBothStopWhenTheyMeet(t *testing.T) {
 		a, d := w.named("a"), w.named("d")
 		d.side.Store(1)
 		w.startAll()
+		assert.Must(t, d.node.SetSeeds(nil)) // Beside silent seeds, it would not start a cluster.
 		time.Sleep(15 * time.Second)
 		assert.Must(t, a.group.Found(t.Context(), false, w.ids(abc...)...))
 		assert.Must(t, d.group.Found(t.Context(), false, w.ids("d")...))

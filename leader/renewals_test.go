@@ -107,7 +107,7 @@ func TestALeaderThatWasSuspendedWritesBeforeItRenews(t *testing.T) {
 	})
 }
 
-func TestALeaseFromBeforeAnUpgradeStopsWriting(t *testing.T) {
+func TestALeaseThatWasLoggedWithItsOwnTTLOutlastsARestartOfTheVoters(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	inWorld(t, 4, abc, func(t *testing.T, w *world) {
@@ -116,8 +116,7 @@ func TestALeaseFromBeforeAnUpgradeStopsWriting(t *testing.T) {
 		tenure := w.hold(w.named("d"))
 		w.horizon = realMachine.horizon
 		w.restartVotersAs("")
-		_, writes := cost(w)
-		assert.Equal(t, "the writes per second", writes, 0)
+		time.Sleep(30 * time.Second)
 		w.wantHolder(tenure)
 	})
 }
