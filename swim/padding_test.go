@@ -38,19 +38,21 @@ func (c loneCore[ID, Addr]) answerTo(t *testing.T, from loneCore[ID, Addr]) Head
 	return answer.Header
 }
 
-// wantAnswersToIntroductions checks that a member answers an introduction whatever its counters
-// are, and also if it holds the sender down.
+// wantAnswersToIntroductions checks that a member answers an introduction even if our record of it is
+// far behind, and also if it holds the sender down.
 func wantAnswersToIntroductions[ID Identity[ID, Addr], Addr comparable](t *testing.T, codec Codec[ID], from, to ID) {
 	t.Helper()
-	a := newLoneCore(t, codec, from)
-	_ = a.HandleUpdate(Update[ID]{Member: Member[ID]{ID: to}}, a.out)
-	_ = a.Gossip(a.out)
+	for known, actual := range map[Incarnation]Incarnation{0: 1 << 20, math.MaxUint64 - 1: math.MaxUint64} {
+		a := newLoneCore(t, codec, from)
+		_ = a.HandleUpdate(Update[ID]{Member: Member[ID]{ID: to, Incarnation: known}}, a.out)
+		_ = a.Gossip(a.out)
 
-	for state, want := range map[State]Message{Alive: MessageFeed, Down: MessageTurnUndead} {
-		b := newLoneCore(t, codec, to)
-		b.self.inc = math.MaxUint64
-		_ = b.Apply(slices.Values([]Update[ID]{{Member: Member[ID]{ID: from, State: state}}}), false, b.out)
-		equal(t, "the answer", b.answerTo(t, a).Message, want)
+		for state, want := range map[State]Message{Alive: MessageFeed, Down: MessageTurnUndead} {
+			b := newLoneCore(t, codec, to)
+			b.self.inc = actual
+			_ = b.Apply(slices.Values([]Update[ID]{{Member: Member[ID]{ID: from, State: state}}}), false, b.out)
+			equal(t, "the answer", b.answerTo(t, a).Message, want)
+		}
 	}
 }
 

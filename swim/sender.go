@@ -172,13 +172,24 @@ func (s *sender[ID, Addr]) answerSize(announce *Header[ID]) int {
 	answer := s.newPacket(&Header[ID]{
 		Message:          MessageTurnUndead,
 		Src:              announce.Dst,
-		SrcIncarnation:   s.limits.Incarnation,
+		SrcIncarnation:   s.highestIncarnation(announce.Dst),
 		Dst:              s.self.id,
 		About:            s.self.id,
 		AboutIncarnation: s.self.inc,
 	})
 	s.data, _ = s.codec.Append(s.data[:0], s.cfg.MaxPacket, answer) // The announce fails too.
 	return len(s.data)
+}
+
+// highestIncarnation returns an incarnation that a member will not pass before we hear of it. The
+// limit of the codec would only let forged records have more padding sent to strangers.
+func (s *sender[ID, Addr]) highestIncarnation(id ID) Incarnation {
+	const unheard = 1 << 20
+	var known Incarnation
+	if slot, isKnown := s.members.findID(id); isKnown {
+		known = min(s.members.at(slot).inc, s.limits.Incarnation)
+	}
+	return known + min(unheard, s.limits.Incarnation-known)
 }
 
 // appendRecords appends the records of some slots as others get them. It touches all of them
