@@ -104,7 +104,7 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	ctx, stop := n.loop.UntilClosed(ctx)
 	defer stop()
 	notReady := n.Ready()
-	if err := replication.AwaitJoinedOrSent(ctx, n.maps.replicated, n.broadcasts); err != nil {
+	if err := n.awaitRecipients(ctx); err != nil {
 		return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
 	}
 	n.findHeir(ctx)
@@ -122,6 +122,25 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	}
 	return nil
 }
+
+// awaitRecipients waits while a node that is joining cannot tell to whom it has to hand its data
+// over. It has nobody to wait for once its seeds have had their time in vain.
+func (n *Node) awaitRecipients(ctx context.Context) error {
+	searching, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		if n.loop.Await(searching, n.readiness.HasFoundNobody) == nil {
+			cancel(errFoundNobody)
+		}
+	}()
+	err := replication.AwaitJoinedOrSent(searching, n.maps.replicated, n.broadcasts)
+	if errors.Is(err, errFoundNobody) {
+		return nil
+	}
+	return err
+}
+
+var errFoundNobody = errors.New("no seed has answered")
 
 // findHeir calls the seeds once more if this node has the last copy of the maps, and waits a round
 // trip for an answer. A seed that has just restarted without seeds of its own does not call us.

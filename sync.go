@@ -64,7 +64,7 @@ func (n *Node) syncOnce(ctx context.Context, notReady error) error {
 }
 
 var (
-	errOnlyInMemory = errors.New("this member is alone, and has no data directory: start another member, or give this one a data directory")
+	errOnlyInMemory = errors.New("this member is alone, and has no directory to save to: start another member, or give this one a data directory")
 	errOthersAway   = errors.New("no other member is running: start one, or remove those that will not return with 'selkie remove'")
 )
 
@@ -134,10 +134,10 @@ func (n *Node) awaitCompany(ctx context.Context, mayBeOnly bool) (found company,
 
 // whyAlone says what to do for a node that has waited in vain for another member.
 func (n *Node) whyAlone() error {
-	if !n.members.view().listsOthers() {
-		return cmp.Or(n.KnowsCluster(), errOnlyInMemory)
+	if n.members.view().listsOthers() {
+		return errOthersAway
 	}
-	return errOthersAway
+	return cmp.Or(n.insight().Why, errOnlyInMemory)
 }
 
 // unconfirmed returns the error for writes that no member has confirmed. Either the reason or the

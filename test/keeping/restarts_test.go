@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
@@ -130,6 +132,19 @@ func TestMembersWaitForTheOnlyCopyUntilItReturnsAtAnotherAddress(t *testing.T) {
 		for _, m := range all {
 			assert.Must(t, m.WaitReady(w.within(2*time.Minute)))
 			assert.Equal(t, "the keys of "+m.Self().Name(), m.Maps()["large"], 100)
+		}
+	})
+}
+
+// The name may also belong to a pod that starts only once this member is ready.
+func TestAMemberThatIsListedBesideAMisspeltNameDeniesNothing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.answer(errNoSuchHost)
+		m := w.start(0, byName, seeds(0))
+		time.Sleep(time.Hour)
+		assert.Must(t, m.Ready())
+		if m.KnowsCluster() == nil || nodetest.ProblemOf(m.Node, selkie.ProblemNoSeed) == "" {
+			t.Errorf("the member says %v, and has the problems %v", m.KnowsCluster(), m.Problems())
 		}
 	})
 }

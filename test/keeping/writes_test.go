@@ -71,7 +71,7 @@ func TestALoneMemberWithoutADiskCannotSync(t *testing.T) {
 		m := w.start(0)
 		m.setRate("100")
 		began := time.Now()
-		wantUnconfirmed(t, m.Sync(w.within(time.Minute)), "data directory")
+		wantUnconfirmed(t, m.Sync(w.within(time.Minute)), "give this one a data directory")
 		assert.Must(t, insight.Of(m.Node).AwaitKept(w.within(time.Minute)))
 		assert.Equal(t, "the time of both calls", time.Since(began), 0)
 	})
@@ -196,5 +196,18 @@ func TestCloseWaitsOnlyForWritesAndAtMostASecond(t *testing.T) {
 			assert.Must(t, all[i].Close())
 			assert.Equal(t, "the time of Close", time.Since(began), want)
 		}
+	})
+}
+
+func TestAMemberThatHasFoundNobodyLeavesAfterARoundTrip(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		m := w.start(1, seeds(0), w.ownDisk)
+		m.setRate("100")
+		m.Broadcast([]byte("hello"))
+		time.Sleep(time.Minute)
+		began := time.Now()
+		assert.Must(t, m.Leave(t.Context()))
+		assert.Must(t, m.Close())
+		assert.AtMost(t, "the time of the shutdown", time.Since(began), 500*time.Millisecond)
 	})
 }

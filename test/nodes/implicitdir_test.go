@@ -183,3 +183,16 @@ func TestOnlyAUsableImplicitDirectoryCountsAsACopy(t *testing.T) {
 		assert.Must(t, err)
 	})
 }
+
+func TestImplicitDirectoryIsCreatedAgainIfItIsDeleted(t *testing.T) {
+	withImplicitSite(t, func(t *testing.T, s implicitSite) {
+		n := s.start("10.0.0.1:1")
+		s.setRate(n, "100")
+		assert.Must(t, n.Sync(t.Context()))
+		assert.Must(t, os.RemoveAll(s.dir))
+		s.setRate(n, "200")
+		assert.Must(t, n.Sync(t.Context()))
+		assert.Must(t, n.Close())
+		s.wantRate(s.start("10.0.0.1:1"), "200")
+	})
+}

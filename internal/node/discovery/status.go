@@ -58,6 +58,14 @@ func (d *Finder) MayHideCluster() bool {
 	return d.lastingSet.LacksProof(d.witness())
 }
 
+// ShowNobody is like the opposite of [Finder.MayHideCluster], but passes over the names that do not
+// exist. They may be misspelt, or belong to members that start only once this one is ready.
+func (d *Finder) ShowNobody() bool {
+	w := d.witness()
+	w.SkipsMissingNames = true
+	return !d.lastingSet.LacksProof(w)
+}
+
 // ExplainMissingProof says why the seeds do not rule out a cluster.
 func (d *Finder) ExplainMissingProof() string {
 	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
@@ -73,7 +81,7 @@ func (d *Finder) missingProof() *seedset.Status {
 }
 
 func (d *Finder) witness() seedset.Witness {
-	return seedset.Witness{Self: d.core.Self().ID.Addr(), IsFound: d.isFound, IsStrict: d.cfg.IsStrict}
+	return seedset.Witness{Self: d.core.Self().ID.Addr(), IsFound: d.isFound}
 }
 
 // AreMostSilent reports whether more than half of the seeds may hide a member.

@@ -66,6 +66,8 @@ type Seeds interface {
 	HaveSeedsHadTime() (bool, swim.Instant)
 	// MayHideCluster reports whether the seeds leave it open whether a cluster exists.
 	MayHideCluster() bool
+	// ShowNobody reports whether they rule it out if names that do not exist are passed over.
+	ShowNobody() bool
 	// ListsNobody reports whether all sources have answered, and with empty lists.
 	ListsNobody() bool
 	// AreMostSilent reports whether more than half of the seeds may hide a member.
@@ -322,7 +324,7 @@ func (m *Machine) LacksProof() bool {
 	if m.standing.HasMaps() || m.hasOwnCopy || m.cfg.IsForeign || m.hasMetMember() {
 		return false
 	}
-	return seeds.IsLooking() && !seeds.ListsNobody() && seeds.MayHideCluster()
+	return seeds.IsLooking() && !seeds.ListsNobody() && !seeds.ShowNobody()
 }
 
 // hasMetMember reports whether the node has heard a member. One that is down has proved nothing,

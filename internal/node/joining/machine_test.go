@@ -84,6 +84,10 @@ var transitions = []transition{
 		given: all(silentSeeds, hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(time.Hour)), to: "maps",
 	},
 	{
+		name:  "J2 beside a name that does not exist, a node starts a cluster but does not know it",
+		given: all(silentSeeds, missingName), from: "maps", input: all(after(time.Hour)), to: "joined, alone, silent seeds",
+	},
+	{
 		name:  "J2 an empty list of seeds hides nobody",
 		given: all(silentSeeds, emptyList), from: "maps", input: all(after(seedTime)), to: "joined, alone, silent seeds",
 	},

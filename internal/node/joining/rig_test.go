@@ -66,6 +66,7 @@ type rig struct {
 	now  swim.Instant
 
 	hasHeard, isSearching, mayHideCluster bool
+	hasMissingName                        bool
 	listsNobody, areMostSilent            bool
 	isLooking, haveRefused                bool
 	lacksTags, isAbsent                   map[swim.ID]bool
@@ -112,6 +113,7 @@ func (r *rig) IsSearching() bool                 { return r.isSearching }
 func (r *rig) IsLooking() bool                   { return r.isLooking }
 func (r *rig) MayHideCluster() bool              { return r.mayHideCluster }
 func (r *rig) Lacks(m swim.Member[swim.ID]) bool { return r.lacksTags[m.ID] }
+func (r *rig) ShowNobody() bool                  { return !r.mayHideCluster || r.hasMissingName }
 func (r *rig) ListsNobody() bool                 { return r.listsNobody }
 func (r *rig) AreMostSilent() bool               { return r.areMostSilent }
 func (r *rig) IsFetching() bool                  { return r.isFetching }
@@ -235,6 +237,8 @@ func silentSeeds(r *rig) {
 	r.isLooking = true
 	r.mayHideCluster = true
 }
+
+func missingName(r *rig) { r.hasMissingName = true }
 
 func emptyList(r *rig) { r.listsNobody = true }
 

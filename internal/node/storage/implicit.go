@@ -97,11 +97,12 @@ func loadsUnchanged(dir, cluster string, keys []string) bool {
 
 // take creates and locks the directory, unless that has been done. It waits for the disk.
 func (c *claim) take() error {
-	if c.isHeld() {
+	if c == nil {
 		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.dropIfDeleted()
 	switch {
 	case c.isHeld():
 		return nil
@@ -122,6 +123,18 @@ func (c *claim) take() error {
 	c.lock = lock
 	c.held.Store(true)
 	return nil
+}
+
+// dropIfDeleted gives up the lock of a directory that somebody has deleted, so that it is created
+// again. The mutex is held.
+func (c *claim) dropIfDeleted() {
+	if _, err := os.Stat(c.dir.Path); !c.isHeld() || c.isClosed || !errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	_ = c.lock.Close() // Its file is gone.
+	c.lock = nil
+	c.isLoaded = false
+	c.held.Store(false)
 }
 
 // hasOthersMaps reports whether the directory has maps that the node has not loaded. Its first

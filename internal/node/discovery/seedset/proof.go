@@ -15,9 +15,8 @@ type Witness struct {
 	Self swim.Addr
 	// IsFound reports whether an address leads to a member that the node has met.
 	IsFound func(*Contact) bool
-	// IsStrict says that a name which does not exist proves nothing. Otherwise it counts as a
-	// refusal.
-	IsStrict bool
+	// SkipsMissingNames makes a name that does not exist count as a refusal.
+	SkipsMissingNames bool
 }
 
 // MissingProof returns the reasons why the seeds do not rule out a cluster that a node has not met.
@@ -70,7 +69,7 @@ func (all Set) doubtsOfList(w Witness) (doubts []doubt) {
 	for _, s := range all {
 		doubts = appendLookupDoubt(doubts, s.Name, &s.Attempt, s.omitted)
 		for _, h := range s.Hosts {
-			if w.IsStrict || !isNotFound(h.Err) {
+			if !w.SkipsMissingNames || !isNotFound(h.Err) {
 				doubts = appendLookupDoubt(doubts, h.Name, &h.Attempt, h.omitted)
 			}
 			listsSelf = listsSelf || h.leadsToSelf()

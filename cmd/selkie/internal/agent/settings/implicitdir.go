@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"runtime"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/input"
 )
 
@@ -47,8 +48,13 @@ func userStateDir(system string, getenv func(string) string) (string, error) {
 	if !filepath.IsAbs(home) {
 		return "", errors.New("the variable " + variable + " names no home directory")
 	}
-	if _, err := os.Stat(home); err != nil {
+	info, err := os.Stat(home)
+	if err != nil {
 		return "", fmt.Errorf("the home directory cannot be used: %w", err)
+	}
+	// Under "sudo -E", the directories that root creates would lock the user out.
+	if os.Geteuid() == 0 && safefile.Owner(info) != 0 {
+		return "", fmt.Errorf("the home directory %s belongs to another user", home)
 	}
 	return filepath.Join(home, below), nil
 }

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -87,5 +88,16 @@ func TestNamesOfImplicitDirectoriesDifferOnEveryFileSystem(t *testing.T) {
 			t.Errorf("the cluster %q has the directory %q", cluster, name)
 		}
 		seen[strings.ToLower(name)] = true
+	}
+}
+
+func TestRootWritesNothingToTheHomeOfAnotherUser(t *testing.T) {
+	home := t.TempDir()
+	if err := os.Chown(home, 1234, 1234); err != nil || os.Geteuid() != 0 {
+		t.Skip("only root can give a directory away")
+	}
+	dir, err := userStateDir("linux", func(name string) string { return map[string]string{"HOME": home}[name] })
+	if err == nil {
+		t.Errorf("root would write to %s", dir)
 	}
 }
