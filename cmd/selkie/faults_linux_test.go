@@ -55,7 +55,7 @@ var networkFaults = []networkFault{
 	{name: "wrong address", flags: "--bind 0.0.0.0 --advertise 10.77.0.99", problem: `^unreachable: .*10.77.0.99:7946.*come from 10.77.0.3.*--advertise`, unready: true},
 	{name: "loopback advertised", flags: "--bind 0.0.0.0 --advertise 127.0.1.1", problem: `^unreachable: .*loopback.*such as 10.77.0.3`, unready: true},
 	{name: "loopback bound", flags: "--bind 127.0.0.1", problem: `^no-seed: .*loopback.*--bind`, unready: true},
-	{name: "other source", flags: "--bind 0.0.0.0 --advertise 10.77.0.33", output: "ip saddr 10.77.0.3 drop", problem: `^no-seed: .*come from 10.77.0.3,.*bind to that`},
+	{name: "other source", flags: "--bind 0.0.0.0 --advertise 10.77.0.33", output: "ip saddr 10.77.0.3 drop", problem: `^no-seed: .*come from 10.77.0.3,.*bind to that`, unready: true},
 	{name: "nothing in", input: dropUDP + dropTCP, problem: `^unreachable: .*open port 7946 for incoming UDP and TCP`, unready: true},
 	{name: "only answers in", input: stateful + "drop", problem: `^unreachable: .*open port 7946 for incoming UDP and TCP`, unready: true},
 	{name: "nothing out", output: "drop", isLate: true, problem: `^unreachable: .*let UDP and TCP out`, unready: true},

@@ -153,7 +153,7 @@ func (c *tlsCluster) sharesMap() {
 // UDP.
 func (c *tlsCluster) wantHealthy() {
 	eventually(c.t, func() error {
-		if said, err := c.command(0, "doctor").Output(); err != nil || regexp.MustCompile(`(?im)udp|not encrypted|^warn`).Match(said) {
+		if said, err := c.command(0, "doctor").Output(); err != nil || regexp.MustCompile(`(?im)\budp\b|not encrypted|^warn`).Match(said) {
 			return errors.Join(fmt.Errorf("doctor:\n%s", said), err)
 		}
 		return nil

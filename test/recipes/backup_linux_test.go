@@ -24,7 +24,7 @@ func wantScriptEnding(t *testing.T, script, want string) {
 	}
 	m.write("/dev/null", "", 0o666)
 	m.mkdir("/tmp")
-	c := m.command("sh", "-ec", `selkie agent --bind 127.0.0.1 >/dev/null 2>&1 &
+	c := m.command("sh", "-ec", `XDG_STATE_HOME=/tmp/state selkie agent --bind 127.0.0.1 >/dev/null 2>&1 &
 		selkie wait --ready
 		`+script)
 	c.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID // The agent ends with the shell.

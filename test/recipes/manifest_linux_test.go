@@ -59,6 +59,20 @@ func (p pod) mountSecrets() {
 	}
 }
 
+// mountData gives the pod an empty volume named data, to which its group may write.
+func (p pod) mountData() {
+	p.t.Helper()
+	for _, mount := range p.list("containers.0.volumeMounts") {
+		if at(mount, "name") != "data" {
+			continue
+		}
+		dir := p.outside(at(mount, "mountPath").(string))
+		assert.Must(p.t, os.MkdirAll(dir, 0o755))
+		assert.Must(p.t, os.Chown(dir, 0, at(p.spec, "securityContext.fsGroup").(int)))
+		assert.Must(p.t, os.Chmod(dir, 0o775|os.ModeSetgid))
+	}
+}
+
 func (p pod) mountSecret(volume int, name string, items []any, mode int) {
 	p.t.Helper()
 	for _, item := range items {
@@ -81,6 +95,7 @@ func (p pod) start(published []*machine) *daemon {
 	assert.Must(p.t, os.RemoveAll(p.outside("/var")))
 	p.resolve(published, at(p.all, "Service.metadata.name").(string))
 	p.mountSecrets()
+	p.mountData()
 	var references []string
 	for _, v := range p.list("containers.0.env") {
 		name, value := at(v, "name").(string), p.valueOf(v)
