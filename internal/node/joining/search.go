@@ -170,7 +170,7 @@ func (m *Machine) ContinueSearch(o Outcome, now swim.Instant) Step {
 		s.isWaiting = true
 		s.awaited = s.current
 	}
-	return m.continuePass(now)
+	return m.continuePass()
 }
 
 func (m *Machine) firstPass(now swim.Instant) Step {
@@ -188,10 +188,10 @@ func (m *Machine) beginPass(now swim.Instant) Step {
 		s.hasFailed = true // The members of a saved state have as long to answer as seeds.
 	}
 	s.remaining = slices.DeleteFunc(slices.Clone(oldest[:min(len(oldest), maxSources)]), func(id swim.ID) bool { return s.copied[id] })
-	return m.continuePass(now)
+	return m.continuePass()
 }
 
-func (m *Machine) continuePass(now swim.Instant) Step {
+func (m *Machine) continuePass() Step {
 	s := &m.search
 	switch {
 	case len(s.remaining) > 0:
