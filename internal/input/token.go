@@ -32,6 +32,9 @@ func ParseToken(s string) (Token, error) {
 	return Token{Value: s}, nil
 }
 
+// ErrNoToken is the error for a file that has only comments and empty lines.
+var ErrNoToken = errors.New("there is no token in it")
+
 // TokenFile reads a file with one token, and any comments and empty lines. If the file has a single
 // word, that is the token even if it begins with #.
 func TokenFile(b []byte) (Token, error) {
@@ -62,7 +65,7 @@ func TokenFile(b []byte) (Token, error) {
 		}
 	}
 	if first == 0 {
-		return Token{}, errors.New("there is no token in it")
+		return Token{}, ErrNoToken
 	}
 	return token, nil
 }

@@ -61,6 +61,8 @@ type tokenSlot struct {
 	replaced time.Time    // replaced is when a watcher last replaced the token.
 	failure  string       // failure says why the latest reading is not in force, or is empty.
 	since    time.Time    // since is when the file became unusable.
+
+	revocation revocation
 }
 
 // A Source is a token that the start or a reload has read, and the file in which replacement
@@ -124,6 +126,7 @@ func (t *Set) update(s *tokenSlot, from *tokenWatcher, reading tokenReading) {
 		return
 	}
 	before := t.current()
+	wasRevoked := t.slots[server.RoleAdmin].revocation.isDone
 	s.latest = reading
 	t.decide()
 	for _, role := range Roles {
@@ -133,7 +136,7 @@ func (t *Set) update(s *tokenSlot, from *tokenWatcher, reading tokenReading) {
 		}
 		slot.replaced = time.Now()
 		t.log.Info(fmt.Sprintf("the %v token has changed", role), "file", slot.path)
-		if role == server.RoleAdmin {
+		if role == server.RoleAdmin && !wasRevoked {
 			t.previous = before[role]
 		}
 	}
@@ -148,6 +151,7 @@ func (t *Set) decide() {
 		token := s.latest.token
 		s.adopt(cmp.Or(t.history.checkNoRise(token, role), t.current().CheckUnshared(token, role)), t.log)
 		t.history.add(s.current, role)
+		t.followRevocation(role)
 	}
 }
 
@@ -164,6 +168,10 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 	switch isNew := failure != s.failure; {
 	case isNew && failure == "":
 		log.Info("the token file is usable again", "file", s.path)
+	case isNew && s.revocation.isDone:
+		log.Warn("the token file is unusable, so its role has no token", "file", s.path, "error", failure)
+	case isNew && s.latest.isGone:
+		log.Warn("the token will be revoked unless its file is back soon", "file", s.path, "within", revokeTime, "error", failure)
 	case isNew:
 		log.Warn("the token file is unusable, so the last valid token stays in force", "file", s.path, "error", failure)
 	}
@@ -177,7 +185,13 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 func (t *Set) enforce() {
 	var accepted server.Tokens
 	for role, token := range t.current() {
-		accepted.ByRole[role] = []string{token.Value, token.Also}
+		if !t.slots[role].revocation.isDone {
+			accepted.ByRole[role] = []string{token.Value, token.Also}
+		}
+	}
+	if t.slots[server.RoleAdmin].revocation.isDone {
+		t.reloaded = input.Token{}
+		t.previous = input.Token{}
 	}
 	// After several changes, the operator has either the token of the last reload or the one just
 	// replaced.
@@ -211,6 +225,9 @@ func (t *Set) Problems() (all []client.Problem) {
 			continue
 		}
 		text := fmt.Sprintf("the %v token file %s is unusable, so the previous token is still in force: %s", role, s.path, s.failure)
+		if s.revocation.isDone {
+			text = fmt.Sprintf("the %v token is revoked, because its file %s was deleted or emptied: %s", role, s.path, s.failure)
+		}
 		if higher, ok := t.current().higherRoleOf(s.latest.token, role); ok {
 			text += fmt.Sprintf("; replace the %v token, because whoever can read this file knows it", higher)
 		}

@@ -2,7 +2,10 @@ package tokens
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"sync"
 	"time"
 
@@ -45,6 +48,7 @@ func FileAt(flag, path string, readable bool) File {
 type tokenReading struct {
 	token   input.Token
 	failure string
+	isGone  bool // The file is missing, or has no token.
 }
 
 // A tokenWatcher polls a token file. It compares the content, because two tokens usually have the
@@ -106,6 +110,7 @@ func (w *tokenWatcher) readSettled(previous tokenReading) (_ tokenReading, ok bo
 		var reading tokenReading
 		if token, err := w.file.Read(); err != nil {
 			reading.failure = err.Error()
+			reading.isGone = errors.Is(err, fs.ErrNotExist) || errors.Is(err, input.ErrNoToken) || isEmpty(w.file.Path)
 		} else {
 			reading.token = token
 		}
@@ -116,6 +121,12 @@ func (w *tokenWatcher) readSettled(previous tokenReading) (_ tokenReading, ok bo
 			return reading, false
 		}
 	}
+}
+
+// isEmpty reports whether a file has no bytes, even if its mode keeps it from being read.
+func isEmpty(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && info.Size() == 0
 }
 
 // sleep waits for a duration or for wake. It returns false if the watcher was stopped.

@@ -62,12 +62,7 @@ func wantTokenKeptWhile(t *testing.T, reason string, damage func(*tokenRig)) {
 }
 
 func TestLastValidTokenStaysWhileTheFileIsUnusable(t *testing.T) {
-	wantTokenKeptWhile(t, "--admin-token-file: open", func(r *tokenRig) { r.Must(os.Remove(r.TokenPath)) })
-	for text, reason := range map[string]string{
-		"": "no token", " \n\ufeff\n": "no token", "# a comment": "no token", "other\nanother": "a token in line 1 already",
-	} {
-		wantTokenKeptWhile(t, reason, func(r *tokenRig) { r.Write(r.TokenPath, text) })
-	}
+	wantTokenKeptWhile(t, "a token in line 1 already", func(r *tokenRig) { r.Write(r.TokenPath, "other\nanother") })
 }
 
 func TestHalfWrittenTokenIsNeverAccepted(t *testing.T) {
