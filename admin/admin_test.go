@@ -87,7 +87,7 @@ func wantRefusal(t *testing.T, err error, status int, reason string) {
 func TestReadOnlyHandlerShowsTheCluster(t *testing.T) {
 	node, _ := pair(t)
 	assert.Must(t, node.Map("a/b").Set("k&", []byte("v")))
-	c, ctx := mount(t, admin.New(node, admin.Options{}), ""), t.Context()
+	c, ctx := mount(t, admin.New(node, admin.Options{Public: true}), ""), t.Context()
 	self, err := c.Self(ctx)
 	if err != nil || self.Member.Name() != "ann" || self.Cluster != "shop" || self.Wire != "compact" || self.Encrypted || self.Uptime <= 0 {
 		t.Errorf("self: %+v, %v", self, err)
@@ -118,7 +118,7 @@ func TestReadOnlyHandlerShowsTheCluster(t *testing.T) {
 
 func TestReadOnlyHandlerChangesNothing(t *testing.T) {
 	node, _ := pair(t)
-	c, ctx := mount(t, admin.New(node, admin.Options{}), ""), t.Context()
+	c, ctx := mount(t, admin.New(node, admin.Options{Public: true}), ""), t.Context()
 	for _, err := range []error{
 		second(c.Join(ctx, []string{there}, time.Second)),
 		c.Forget(ctx, there),
@@ -154,7 +154,7 @@ func TestChangesWorkWhenAllowed(t *testing.T) {
 
 func TestRoutesOfAnAgentSayThatThereIsNone(t *testing.T) {
 	node, _ := pair(t)
-	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true}), ""), t.Context()
+	c, ctx := mount(t, admin.New(node, admin.Options{Public: true, AllowChanges: true}), ""), t.Context()
 	for _, err := range []error{
 		second(c.Leave(ctx)), second(c.Reload(ctx)), second(c.Keys(ctx)), second(c.Log(ctx, slog.LevelInfo)),
 		second(c.ChangeTags(ctx, nil, []string{"zone"})), second(c.UseKey(ctx, selkie.NewKey().ID(), true)),
@@ -168,7 +168,7 @@ func TestRoutesOfAnAgentSayThatThereIsNone(t *testing.T) {
 func TestHandlerLeavesMessagesToTheProgramAndEndsWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, other := pair(t)
-		h := admin.New(node, admin.Options{})
+		h := admin.New(node, admin.Options{Public: true})
 		streamed := make(chan string)
 		for _, path := range []string{"events", "maps/m?watch=true"} {
 			go func() { streamed <- serve(h, "GET", "http://localhost/api/v1/"+path, "").Body.String() }()
@@ -193,7 +193,7 @@ func TestHandlerLeavesMessagesToTheProgramAndEndsWithTheNode(t *testing.T) {
 func TestHistorySaysWhyAMemberIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, other := pair(t)
-		h := admin.New(node, admin.Options{})
+		h := admin.New(node, admin.Options{Public: true})
 		assert.Must(t, other.Close())
 		time.Sleep(time.Minute)
 		if got := serve(h, "GET", "http://localhost/api/v1/why?member="+there, "").Body.String(); !strings.Contains(got, `"word":"down"`) {
@@ -204,7 +204,7 @@ func TestHistorySaysWhyAMemberIsDown(t *testing.T) {
 
 func TestPrefixMayEndWithASlashOrNot(t *testing.T) {
 	node, _ := pair(t)
-	h := admin.New(node, admin.Options{})
+	h := admin.New(node, admin.Options{Public: true})
 	for _, prefix := range []string{"/a/b", "/a/b/"} {
 		for _, path := range []string{"", "page/page.js", "livez", "api/v1/members", "api/v1/maps/x%2Fy"} {
 			if w := serve(http.StripPrefix(prefix, h), "GET", "http://localhost/a/b/"+path, ""); w.Code != http.StatusOK {
@@ -219,7 +219,7 @@ func TestPrefixMayEndWithASlashOrNot(t *testing.T) {
 
 func TestStreamOutlastsTheWriteTimeoutOfTheServer(t *testing.T) {
 	node, _ := pair(t)
-	s := httptest.NewUnstartedServer(admin.New(node, admin.Options{}))
+	s := httptest.NewUnstartedServer(admin.New(node, admin.Options{Public: true}))
 	s.Config.WriteTimeout = time.Nanosecond
 	s.Start()
 	defer s.Close()
@@ -232,7 +232,7 @@ func TestStreamOutlastsTheWriteTimeoutOfTheServer(t *testing.T) {
 
 func TestMiddlewareThatCannotFlushLosesNoAnswer(t *testing.T) {
 	node, _ := pair(t)
-	h := admin.New(node, admin.Options{})
+	h := admin.New(node, admin.Options{Public: true})
 	c := mount(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
 	}), "")
@@ -250,7 +250,7 @@ func TestMiddlewareThatCannotFlushLosesNoAnswer(t *testing.T) {
 func TestClosedNodeDoesNotLookHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, _ := pair(t)
-		h := admin.New(node, admin.Options{})
+		h := admin.New(node, admin.Options{Public: true})
 		assert.Must(t, node.Close())
 		synctest.Wait()
 		for _, path := range []string{"/livez", "/readyz", "/api/v1/self", "/api/v1/overview"} {
@@ -286,7 +286,7 @@ func TestStreamHasTheLastEventsOrEndsSoonAfterClose(t *testing.T) {
 	for _, goesOn := range []bool{false, true, true, true, true, true} {
 		synctest.Test(t, func(t *testing.T) {
 			node, _ := pair(t)
-			h, w, began := admin.New(node, admin.Options{}), &stalled{ResponseRecorder: httptest.NewRecorder()}, time.Now()
+			h, w, began := admin.New(node, admin.Options{Public: true}), &stalled{ResponseRecorder: httptest.NewRecorder()}, time.Now()
 			time.AfterFunc(time.Second, func() {
 				assert.Must(t, errors.Join(node.SetTag("state", "last"), node.Close()))
 				time.Sleep(time.Second / 10)
@@ -302,7 +302,7 @@ func TestStreamHasTheLastEventsOrEndsSoonAfterClose(t *testing.T) {
 
 func TestClientCarriesTheNameOfAMapOrSaysWhyNot(t *testing.T) {
 	node, _ := pair(t)
-	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true}), ""), t.Context()
+	c, ctx := mount(t, admin.New(node, admin.Options{Public: true, AllowChanges: true}), ""), t.Context()
 	names := []string{".", "..", "../a", "a?b"}
 	for _, name := range names {
 		assert.Must(t, c.Write(ctx, name, client.Entry{Key: "k", ValueText: &name}))
@@ -327,7 +327,7 @@ func TestClientCarriesTheNameOfAMapOrSaysWhyNot(t *testing.T) {
 
 func TestQueryWithoutTagsDoesNotAskEverybody(t *testing.T) {
 	node, _ := pair(t)
-	c := mount(t, admin.New(node, admin.Options{AllowChanges: true}), "")
+	c := mount(t, admin.New(node, admin.Options{Public: true, AllowChanges: true}), "")
 	if r, err := first(c.QueryTagged(t.Context(), nil, []byte(inspect.VersionQuestion), time.Minute)); err == nil {
 		t.Errorf("%s was asked", r.Name)
 	}

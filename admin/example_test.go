@@ -5,6 +5,7 @@ import (
 	"log"
 	"log/slog"
 	"net/http"
+	"os"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
@@ -18,6 +19,7 @@ func Example() {
 	defer node.Close()
 
 	mux := http.NewServeMux()
-	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{})))
+	handler := admin.New(node, admin.Options{Token: os.Getenv("SELKIE_ADMIN_TOKEN")})
+	mux.Handle("/selkie/", http.StripPrefix("/selkie", handler))
 	log.Print(http.ListenAndServe("localhost:8080", mux))
 }

@@ -27,7 +27,7 @@ func TestClientDrainsAndResumesAProgram(t *testing.T) {
 	node, _ := pair(t)
 	offer(t, node, "web", "")
 	offer(t, node, "db", "no disk")
-	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true}), ""), t.Context()
+	c, ctx := mount(t, admin.New(node, admin.Options{Public: true, AllowChanges: true}), ""), t.Context()
 	lists := func(name string, all bool, want string) {
 		t.Helper()
 		if got, err := c.Services(ctx, name, all); err != nil || got == nil || fmt.Sprint(got) != want {
@@ -52,15 +52,15 @@ func TestClientDrainsAndResumesAProgram(t *testing.T) {
 
 func TestRequestsAboutServicesAreGuarded(t *testing.T) {
 	node, _ := pair(t)
-	open, locked := admin.Options{AllowChanges: true}, admin.Options{AllowChanges: true, Token: "secret"}
+	open, locked := admin.Options{Public: true, AllowChanges: true}, admin.Options{AllowChanges: true, Token: "secret"}
 	for _, c := range []struct {
 		opts          admin.Options
 		request, body string
 		want          int
 	}{
-		{admin.Options{}, "GET services/web", "", http.StatusOK},
-		{admin.Options{}, "POST drain", "", http.StatusForbidden},
-		{admin.Options{}, "POST resume", "", http.StatusForbidden},
+		{admin.Options{Public: true}, "GET services/web", "", http.StatusOK},
+		{admin.Options{Public: true}, "POST drain", "", http.StatusForbidden},
+		{admin.Options{Public: true}, "POST resume", "", http.StatusForbidden},
 		{locked, "GET services", "", http.StatusUnauthorized},
 		{locked, "POST drain", "", http.StatusUnauthorized},
 		{open, "GET drain", "", http.StatusMethodNotAllowed},
@@ -83,7 +83,7 @@ func TestRequestsAboutServicesAreGuarded(t *testing.T) {
 func TestUsableOffersAreTheEndpointsWhileAMemberDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, other := pair(t)
-		h := admin.New(node, admin.Options{})
+		h := admin.New(node, admin.Options{Public: true})
 		offer(t, other, "web", "")
 		time.Sleep(time.Second)
 		seen := make(map[string]bool)
@@ -108,7 +108,7 @@ func TestUsableOffersAreTheEndpointsWhileAMemberDies(t *testing.T) {
 func TestOverviewHasReasonsAsPrintableText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, other := pair(t)
-		h := admin.New(node, admin.Options{})
+		h := admin.New(node, admin.Options{Public: true})
 		assert.Must(t, other.SetTag("selkie.service.bad", "nowhere"))
 		time.Sleep(time.Second)
 		var stats client.Stats
@@ -138,7 +138,7 @@ func TestOverviewHasReasonsAsPrintableText(t *testing.T) {
 
 func TestMemberThatIsCutOffListsStaleOffersAndSaysSo(t *testing.T) {
 	nodetest.OnLAN(t, 4, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-		h := admin.New(nodes[0], admin.Options{})
+		h := admin.New(nodes[0], admin.Options{Public: true})
 		offer(t, nodes[1], "web", "")
 		offer(t, nodes[2], "web", "timeout")
 		<-time.After(10 * time.Second)

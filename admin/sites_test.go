@@ -13,7 +13,7 @@ import (
 
 func TestOtherSitesAreRefused(t *testing.T) {
 	node, _ := pair(t)
-	open := admin.New(node, admin.Options{AllowChanges: true, Hosts: []string{"Shop.internal:8080"}})
+	open := admin.New(node, admin.Options{Public: true, AllowChanges: true, Hosts: []string{"Shop.internal:8080"}})
 	closed := admin.New(node, admin.Options{AllowChanges: true, Token: "secret"})
 	const site, bearer = "Sec-Fetch-Site", "Bearer secret"
 	for _, c := range []struct {
@@ -61,7 +61,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 
 func TestOtherSitesDoNotLearnWhyANodeIsNotReady(t *testing.T) {
 	node, _ := pair(t)
-	h := admin.New(node, admin.Options{})
+	h := admin.New(node, admin.Options{Public: true})
 	assert.Must(t, node.Leave(t.Context()))
 	for host, tells := range map[string]bool{"localhost": true, "other.example": false} {
 		w := serve(h, "GET", "http://"+host+"/readyz", "")
@@ -77,7 +77,7 @@ func TestUnixSocketNeedsNoHostName(t *testing.T) {
 	const path = "s"
 	l, err := net.Listen("unix", path)
 	assert.Must(t, err)
-	s := &http.Server{Handler: admin.New(node, admin.Options{})}
+	s := &http.Server{Handler: admin.New(node, admin.Options{Public: true})}
 	go s.Serve(l)
 	defer s.Close()
 	c, err := client.New("unix://"+path, client.Options{})

@@ -30,7 +30,7 @@ func TestProgramWithTLSAndNoKeyIsEncrypted(t *testing.T) {
 		node, err := selkie.Start(t.Context(), selkie.Config{Transport: transport})
 		assert.Must(t, err)
 		defer node.Close()
-		body := serve(admin.New(node, admin.Options{}), http.MethodGet, "http://localhost/api/v1/self", "").Body
+		body := serve(admin.New(node, admin.Options{Public: true}), http.MethodGet, "http://localhost/api/v1/self", "").Body
 		var self client.Self
 		assert.Must(t, json.Unmarshal(body.Bytes(), &self))
 		if !self.Encrypted || self.Transport != "tcp" || !self.CertificateExpiry.Equal(cert.NotAfter) {
@@ -38,7 +38,7 @@ func TestProgramWithTLSAndNoKeyIsEncrypted(t *testing.T) {
 		}
 
 		other, _ := pair(t)
-		body = serve(admin.New(other, admin.Options{}), http.MethodGet, "http://localhost/api/v1/self", "").Body
+		body = serve(admin.New(other, admin.Options{Public: true}), http.MethodGet, "http://localhost/api/v1/self", "").Body
 		if text := body.String(); !strings.Contains(text, `"encrypted":false`) || strings.Contains(text, "certificate") {
 			t.Error(text)
 		}

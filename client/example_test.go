@@ -3,12 +3,14 @@ package client_test
 import (
 	"context"
 	"log"
+	"os"
 
 	"github.com/selkie-go/selkie/client"
 )
 
 func Example() {
-	c, err := client.New("http://localhost:8001/selkie", client.Options{})
+	token := os.Getenv("SELKIE_ADMIN_TOKEN")
+	c, err := client.New("http://localhost:8001/selkie", client.Options{Token: token})
 	if err != nil {
 		log.Fatal(err)
 	}

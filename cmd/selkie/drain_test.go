@@ -18,7 +18,7 @@ import (
 func TestResumeDoesNotSucceedIfTheMemberLeavesMeanwhile(t *testing.T) {
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
 	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:80"), Failure: "cold"}), "")
-	h := admin.New(node, admin.Options{AllowChanges: true})
+	h := admin.New(node, admin.Options{Public: true, AllowChanges: true})
 	run := commandsFor(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/api/v1/services" {
 			clitest.WantError(t, "leave", node.Leave(r.Context()), "")
@@ -42,7 +42,7 @@ func TestResumeWaitsForAHolderThatIsShuttingDown(t *testing.T) {
 	ending.Failure = servicetag.GivingWay
 	clitest.WantError(t, "offer", node.Offer(ending), "")
 
-	run := commandsFor(t, admin.New(node, admin.Options{AllowChanges: true}))
+	run := commandsFor(t, admin.New(node, admin.Options{Public: true, AllowChanges: true}))
 	code, _, said := run("resume", "--wait", "1ns")
 	if code != exit.Nothing || !strings.Contains(said, "is shutting down") {
 		t.Errorf("exit code %d: %s", code, said)

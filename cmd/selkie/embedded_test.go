@@ -25,7 +25,7 @@ func TestCommandsWorkWithAProgramThatEmbedsANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{})))
+	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{Public: true})))
 	program := httptest.NewServer(mux)
 	defer program.Close()
 	for _, c := range []struct {
@@ -63,7 +63,7 @@ func TestDoctorSaysWhyTheAgentIsNotReady(t *testing.T) {
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", func(c *selkie.Config) {
 		c.Sources = []selkie.SeedSource{{Name: "registry", Find: silent}}
 	})
-	_, out, _ := commandsFor(t, admin.New(node, admin.Options{}))("doctor")
+	_, out, _ := commandsFor(t, admin.New(node, admin.Options{Public: true}))("doctor")
 	if !strings.Contains(out, "it is not ready") || !strings.Contains(out, "registry") {
 		t.Errorf("the output does not name the source of seeds:\n%s", out)
 	}
@@ -77,13 +77,13 @@ func TestEndpointsOfAMemberThatIsDownStayListed(t *testing.T) {
 		assert.Must(t, b.Close())
 		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Down) == 1 })
 		w := httptest.NewRecorder()
-		admin.New(a, admin.Options{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/overview", nil))
+		admin.New(a, admin.Options{Public: true}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/overview", nil))
 		var o explain.Overview
 		assert.Must(t, json.Unmarshal(w.Body.Bytes(), &o))
 		assert.Equal(t, "rows", serviceSection(o).rows, [][]string{{"web", "1/2", b.Self().Addr().String() + " (down)"}})
 
 		w = httptest.NewRecorder()
-		admin.New(a, admin.Options{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/services?all=true", nil))
+		admin.New(a, admin.Options{Public: true}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/services?all=true", nil))
 		if body := w.Body.String(); !strings.Contains(body, `"usable":false,"reason":"its member is down"`) {
 			t.Errorf("the full list is %s", body)
 		}

@@ -60,7 +60,7 @@ func TestAgentWithoutItsClusterListsWhatItHasAndDeniesNothing(t *testing.T) {
 	assert.Must(t, err)
 	defer node.Close()
 	awaitFruitlessSearch(t, node)
-	alone, joined := commandsFor(t, admin.New(node, admin.Options{})), commandsFor(t, servedCluster(t))
+	alone, joined := commandsFor(t, admin.New(node, admin.Options{Public: true})), commandsFor(t, servedCluster(t))
 	assert.Must(t, node.Map("own").Set("k", nil))
 	for line, want := range map[string]int{"map list": exit.Done, "map list own": exit.Done, "map list m": exit.Failed, "map get m k": exit.Failed} {
 		code, _, said := alone(strings.Fields(line)...)

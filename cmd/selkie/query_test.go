@@ -40,7 +40,7 @@ func servedCluster(t *testing.T) http.Handler {
 			t.Fatal(err)
 		}
 	}
-	return admin.New(nodes[0], admin.Options{AllowChanges: true})
+	return admin.New(nodes[0], admin.Options{Public: true, AllowChanges: true})
 }
 
 // commandsFor returns a function that runs commands with an API.

@@ -67,13 +67,24 @@ func (r *remote) gone(ctx context.Context) error {
 	}
 }
 
+// unauthorized returns the error for the status 401. The reason may say that a program accepts no
+// token at all.
+func (r *remote) unauthorized(reason string) error {
+	text := fmt.Sprintf("the agent at %v needs its token in %s, or in the file of --admin-token-file", r.name, socket.TokenVariable)
+	if r.hasToken {
+		text = "the token is wrong: " + text
+	}
+	if reason != "" {
+		text += " (it says: " + escape.Line(reason) + ")"
+	}
+	return exit.Errorf(exit.Usage, "%s", text)
+}
+
 // refusal returns the error that the remote answered.
 func (r *remote) refusal(e *client.Error) error {
 	switch {
-	case e.Status == http.StatusUnauthorized && r.hasToken:
-		return exit.Errorf(exit.Usage, "the token is wrong: the agent at %v needs its token in %s, or in the file of --admin-token-file", r.name, socket.TokenVariable)
 	case e.Status == http.StatusUnauthorized:
-		return exit.Errorf(exit.Usage, "the agent at %v needs its token in %s, or in the file of --admin-token-file", r.name, socket.TokenVariable)
+		return r.unauthorized(e.Reason)
 	case e.Reason == "" && e.Status == http.StatusNotFound && r.path == "":
 		return fmt.Errorf("the agent at %v answers 404 Not Found: it is too old for this, or a program serves the API below another path", r.name)
 	case e.Reason == "" && e.Status == http.StatusBadRequest && r.path == "" && !isHTTPS(r.name):

@@ -68,7 +68,7 @@ func behindNarrowLink(t *testing.T, answersFor time.Duration) (_ *app, member st
 		c.Transport = narrowLink{c.Transport.(selkie.StreamTransport)}
 	})
 	nodetest.Receive(theirs, func(selkie.Message) {})
-	agent := stoppingAgent{admin.New(ours, admin.Options{AllowChanges: true}), time.Now().Add(answersFor)}
+	agent := stoppingAgent{admin.New(ours, admin.Options{Public: true, AllowChanges: true}), time.Now().Add(answersFor)}
 	c, err := client.New("http://127.0.0.1", client.Options{HTTPClient: &http.Client{Transport: agent}})
 	assert.Must(t, err)
 	return &app{out: io.Discard, err: io.Discard, ran: true, remote: &remote{Client: c, name: "test"}}, parttest.Addr(1)

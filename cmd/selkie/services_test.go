@@ -15,7 +15,7 @@ func TestAgentOutsideOfItsClusterDoesNotSayThatThereAreNoServices(t *testing.T) 
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", nodetest.Seeds("10.0.0.2:1"))
 	assert.Must(t, node.Offer(nodetest.Web))
 	awaitFruitlessSearch(t, node)
-	run := commandsFor(t, admin.New(node, admin.Options{AllowChanges: true}))
+	run := commandsFor(t, admin.New(node, admin.Options{Public: true, AllowChanges: true}))
 	for _, line := range []string{"services", "services --all", "services db -o json"} {
 		if code, out, said := run(strings.Fields(line)...); code != exit.Failed || out != "" || !strings.Contains(said, "no seed has answered: 10.0.0.2:1") {
 			t.Errorf("%s: exit code %d, output %q: %s", line, code, out, said)

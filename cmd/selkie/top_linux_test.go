@@ -120,7 +120,7 @@ func TestMapGetEndsItsLineAndEscapesInATerminal(t *testing.T) {
 	person, program := newTerminal(t)
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
 	assert.Must(t, node.Map("m").Set("k", []byte("one\n\x1b[2Jtwo")))
-	agent := httptest.NewServer(admin.New(node, admin.Options{}))
+	agent := httptest.NewServer(admin.New(node, admin.Options{Public: true}))
 	defer agent.Close()
 	if code := (&app{out: program, err: io.Discard}).run([]string{"map", "get", "m", "k", "--admin", agent.URL}); code != exit.Done {
 		t.Fatalf("exit code %d", code)

@@ -1,5 +1,6 @@
 // Admin is a member that shows its cluster in a browser. docs/library/admin.md explains it:
 //
+//	export SELKIE_ADMIN_TOKEN=$(openssl rand -hex 16)
 //	go run ./examples/admin 127.0.0.1:7946 localhost:8001
 //	go run ./examples/admin 127.0.0.1:7947 localhost:8002 127.0.0.1:7946
 //	selkie members --admin http://localhost:8001/selkie
@@ -21,8 +22,9 @@ import (
 )
 
 func main() {
-	if len(os.Args) < 3 {
-		log.Fatal("usage: admin BIND HTTP [SEED...]")
+	token := os.Getenv("SELKIE_ADMIN_TOKEN")
+	if len(os.Args) < 3 || token == "" {
+		log.Fatal("usage: SELKIE_ADMIN_TOKEN=TOKEN admin BIND HTTP [SEED...]")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -33,7 +35,7 @@ func main() {
 	defer node.Close()
 
 	mux := http.NewServeMux()
-	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{})))
+	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{Token: token})))
 	l, err := net.Listen("tcp", os.Args[2])
 	if err != nil {
 		log.Print(err)

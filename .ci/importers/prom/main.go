@@ -27,7 +27,7 @@ func main() {
 	check(err)
 	prometheus.MustRegister(prom.NewCollector(node))
 	mux := http.NewServeMux()
-	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{})))
+	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{Public: true})))
 	mux.Handle("/metrics", promhttp.Handler())
 	server := httptest.NewServer(mux)
 

@@ -20,6 +20,10 @@ const (
 )
 
 func (g *guard) refuseToken(w http.ResponseWriter, r *http.Request) {
+	if g.isLocked {
+		refuseUnauthorized(w, "this program serves only its probes: set admin.Options.Token in it, or Public behind a login of its own")
+		return
+	}
 	header := input.Trim(r.Header.Get("Authorization"))
 	if header == "" || strings.EqualFold(header, "Bearer") {
 		g.report(RefusalMissing, r)

@@ -25,6 +25,7 @@ import (
 // A Config has the settings of a Server. The zero value is valid.
 type Config struct {
 	Token       string   // Clients must send this token, unless it is empty.
+	IsLocked    bool     // No token is accepted, so only the probes and the static files are served.
 	Hosts       []string // Clients without a token may reach the server by these names.
 	ReadOnly    bool     // Requests that change something are refused.
 	MaxRequests int      // This limits concurrent requests, except for streams, probes and static files.

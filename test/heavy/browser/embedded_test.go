@@ -13,13 +13,14 @@ import (
 func TestPageOfAProgramBelowAPrefix(t *testing.T) {
 	b, program := newTab(t), build(t, "./examples/admin")
 	c := &cluster{t: t, selkie: build(t, "./cmd/selkie")}
+	t.Setenv("SELKIE_ADMIN_TOKEN", "a-token-of-the-test")
 	url := start(t, program, "127.0.0.1:0", "127.0.0.1:0").addr
 	t.Setenv("SELKIE_ADMIN", url)
 	seed := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(c.run("members"))
 	start(t, program, "127.0.0.1:0", "127.0.0.1:0", seed)
 	killed := start(t, program, "127.0.0.1:0", "127.0.0.1:0", seed)
 
-	b.do(chromedp.Navigate(strings.TrimSuffix(url, "/")))
+	b.do(chromedp.Navigate(strings.TrimSuffix(url, "/") + "#token=a-token-of-the-test"))
 	b.says("headline", "All 3 members are alive")
 	c.prints("3 members: each reaches all others", "reachability")
 	killed.Kill()
