@@ -142,6 +142,9 @@ func (c *cluster) damageDisk() {
 	c.fail("", "%v has no copy of its damaged file", h.process)
 }
 
+// awaitAndCrash tests one of the two ways to wait for a write.
+func (c *cluster) awaitAndCrash() { pick(c.rand, c.syncAndCrash, c.answerAndCrash)() }
+
 // syncAndCrash awaits writes, and then takes away the writer, its disk, or all members.
 func (c *cluster) syncAndCrash() {
 	p := c.anyProcess()
