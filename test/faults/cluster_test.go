@@ -82,6 +82,7 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		m := &host{name: hostName(i), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
 		if c.isRelayed {
 			m.zone = zoneOf(seed, i)
+			skipDraw(seed, r)
 		}
 		if hasDisks {
 			m.dir = t.TempDir()
