@@ -185,6 +185,8 @@ func (q *Inquiry) handleHello(answer []byte) error {
 	isEmpty := binary.BigEndian.Uint64(answer[historySize:]) == 0
 	q.hasBegun = true
 	q.isOver = isEmpty || max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
+	// TODO: The copy of a cluster of one begins only when it meets us. Its oldest stamp would show
+	// that it ran beside ours, whose other keys now enter that cluster.
 	q.ranBeside = theirs <= q.doubt.until
 	if q.isOver {
 		return nil

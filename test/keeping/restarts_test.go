@@ -2,6 +2,7 @@ package keeping
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,9 +14,12 @@ import (
 
 func TestARollingRestartStopsWhileTheSeedsMayHideTheCluster(t *testing.T) {
 	for name, breakDNS := range map[string]func(*world){
-		"an outage of DNS":   func(w *world) { w.answer(errServerDown) },
-		"a misspelt name":    func(w *world) { w.answer(errNoSuchHost) },
-		"a silent address":   func(w *world) { w.answer(nil, 20) },
+		"an outage of DNS": func(w *world) { w.answer(errServerDown) },
+		"a misspelt name":  func(w *world) { w.answer(errNoSuchHost) },
+		"a silent address": func(w *world) {
+			w.network.Host(addr(20)).PowerOff()
+			w.answer(nil, 20)
+		},
 		"an outdated answer": func(w *world) { w.answer(nil, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,5 +150,23 @@ func TestAMemberThatIsListedBesideAMisspeltNameDeniesNothing(t *testing.T) {
 		if m.KnowsCluster() == nil || nodetest.ProblemOf(m.Node, selkie.ProblemNoSeed) == "" {
 			t.Errorf("the member says %v, and has the problems %v", m.KnowsCluster(), m.Problems())
 		}
+	})
+}
+
+func TestMembersThatWaitTogetherNameTheSilentSeeds(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.cutOff(0, 1)
+		fiveSeeds := seeds(0, 1, 2, 3, 4)
+		waiting := []*member{w.start(0, fiveSeeds), w.start(1, fiveSeeds)}
+		for range 30 {
+			time.Sleep(time.Second)
+			for _, m := range waiting {
+				said := nodetest.ProblemOf(m.Node, selkie.ProblemMaps)
+				if said != "" && !strings.Contains(said, addr(4).String()) {
+					t.Fatalf("%s has the problem %q", m.Self().Name(), said)
+				}
+			}
+		}
+		assert.Equal(t, "the problem is raised", nodetest.ProblemOf(waiting[0].Node, selkie.ProblemMaps) != "", true)
 	})
 }

@@ -20,7 +20,8 @@ import (
 
 func TestMain(m *testing.M) { nodetest.Main(m) }
 
-// A world has numbered machines with disks, on a network with DNS.
+// A world has numbered machines with disks, on a network with DNS. A machine without a member
+// refuses connections.
 type world struct {
 	t       *testing.T
 	network *simnet.Network
@@ -101,13 +102,6 @@ func (w *world) ownDisk(c *selkie.Config) {
 	w.disk(int(c.Transport.LocalAddr().Addr().As4()[3]) - 1)(c)
 }
 
-// boot switches machines on, which then refuse connections.
-func (w *world) boot(machines ...int) {
-	for _, i := range machines {
-		w.network.Host(addr(i)).Listen().Close()
-	}
-}
-
 func (w *world) start(machine int, options ...option) *member {
 	w.t.Helper()
 	socket := w.network.Host(addr(machine)).Listen()
@@ -124,9 +118,6 @@ func (w *world) start(machine int, options ...option) *member {
 // cluster starts members on the first machines, and writes the rate 100.
 func (w *world) cluster(size int, options ...option) (all []*member) {
 	w.t.Helper()
-	for i := range size {
-		w.boot(i)
-	}
 	for i := range size {
 		all = append(all, w.start(i, options...))
 		time.Sleep(337 * time.Millisecond)

@@ -56,7 +56,6 @@ func TestTheWholeClusterSyncsToItsDisk(t *testing.T) {
 	for name, seeded := range map[string]option{"no seeds": seeds(), "itself": seeds(0), "the other seed refuses": seeds(0, 1)} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
-				w.boot(1)
 				m := w.start(0, w.ownDisk, seeded)
 				assert.Must(t, m.WaitReady(w.within(time.Second)))
 				m.setRate("100")

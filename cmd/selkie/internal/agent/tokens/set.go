@@ -166,6 +166,7 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 		s.current = s.latest.token
 	}
 	switch isNew := failure != s.failure; {
+	case isNew && s.path == "": // A reload has removed the role.
 	case isNew && failure == "":
 		log.Info("the token file is usable again", "file", s.path)
 	case isNew && s.revocation.isDone:
