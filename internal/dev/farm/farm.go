@@ -70,7 +70,9 @@ func Run(t *testing.T, servers int, seed uint64, test func(*testing.T, *Farm)) {
 		// Faults hit the first servers, which must not always be the oldest.
 		random.Shuffle(servers, func(i, j int) { f.Servers[i], f.Servers[j] = f.Servers[j], f.Servers[i] })
 		time.Sleep(20*time.Second + time.Duration(random.IntN(2000))*time.Millisecond)
-		assert.Equal(t, "endpoints at the start", len(nodetest.Usable(f.Caller.Node, "web")), servers)
+		endpoints, err := f.Caller.Node.Resolve(t.Context(), "web")
+		assert.Must(t, err)
+		assert.Equal(t, "endpoints at the start", len(endpoints.All()), servers)
 		test(t, f)
 	})
 }
