@@ -28,8 +28,8 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 //
 // A node that finds nobody starts a new cluster only if its seeds show that none exists: they list
 // the node itself, and each other seed refuses connections or has a name that does not exist. A
-// node without seeds starts one at once. So does a node with saved maps, once its seeds have had ten
-// seconds. New nodes that meet start a cluster together, unless most of their seeds are silent.
+// node without seeds starts one at once, and a node with saved maps after at most ten seconds. New
+// nodes that meet start a cluster together, unless most of their seeds are silent.
 // [Config.StrictBootstrap] demands more.
 //
 // If a seed accepts streams but does not let the node join, the two differ in encryption key,
@@ -49,10 +49,11 @@ func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 // A node knows its cluster once it has joined it, or has proof that it is the first member. That is
 // so if it has neither other seeds nor saved members, or if it is one of its seeds and all others
 // refuse it. Without [Config.StrictBootstrap], it then waits ten seconds for a call from any other
-// member. A node with saved maps that has given up on its seeds is [Node.Ready], but does not know
-// its cluster. The same holds for a restarted node that loses the other members before it has caught
-// up with them, until it meets a member or [Node.Remove] has removed all that are down. A node
-// that is cut off later still knows its cluster, and one that has left does not.
+// member. A node that has saved maps and silent seeds, or a seed whose name does not exist, may be
+// [Node.Ready], but does not know its cluster. The same holds for a restarted node that loses the
+// other members before it has caught up with them, until it meets a member or [Node.Remove] has
+// removed all that are down. A node that is cut off later still knows its cluster, and one that has
+// left does not.
 func (n *Node) KnowsCluster() error {
 	report := n.insight()
 	if report.Knowledge == insight.Partial {

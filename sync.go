@@ -19,7 +19,8 @@ import (
 //
 // Only a node that is the whole cluster is content with its disk: it is [Node.Ready], and all other
 // members have left or were removed. A survivor, or a node that is cut off, waits for another
-// member. A node without a disk that has never met a member gets [ErrUnconfirmed] at once.
+// member. Without a disk, a whole cluster that has never met a member gets [ErrUnconfirmed] at
+// once.
 //
 // Sync makes writes durable, not visible everywhere. Other members may still read the old value,
 // including the next holder of a lease, so a lease does not make a map consistent. Use the lease's
