@@ -9,6 +9,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/selkie-go/selkie/internal/node/discovery"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/storage"
@@ -76,7 +77,17 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, j repli
 		WriterOf: writerOf, Joining: j,
 		Foreign:    func(store *replica.Store) { s.setAside(store, wasElsewhere) },
 		DoubtEnded: func() { s.cluster.Go(s.storage.EndDoubt) },
+		HasMoved:   s.storage.HasMoved,
 	})
+}
+
+// noteSeed finds out whether a seed may lead to another cluster than that of the saved maps. Once
+// the node has heard a member, it is too late to keep them apart.
+func (s *sharedMaps) noteSeed(seed discovery.Seed) {
+	s.storage.NoteSeed(seed.Name, seed.Others, seed.IsSelf)
+	if s.wereSaved && !seed.HasHeard {
+		s.replicated.With(func(store *replica.Store) { s.storage.DoubtImplicit(store, writerAt) })
+	}
 }
 
 func (s *sharedMaps) find(name string) (found *Map) {
@@ -114,7 +125,7 @@ func (s *sharedMaps) sweep() { s.replicated.With(func(store *replica.Store) { st
 // These are the reasons for which the store drops entries.
 const (
 	wasAway      = "this member was away for more than three days, and has dropped the entries of maps that the others no longer have"
-	wasElsewhere = "this member has dropped the maps that it had saved under another encryption key, because they are of another cluster"
+	wasElsewhere = "this member has dropped the maps that it had saved, because they are of another cluster"
 )
 
 // setAside saves the maps before the store drops entries, so that an operator can recover them.

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// This file tells whether a copy that was saved under other encryption keys is of the same cluster
-// as another member's (rules K1 to K3). Either the cluster has changed its key, or the machine has
-// moved to another cluster with the same name.
+// This file tells whether a copy that was saved under other encryption keys or seeds is of the same
+// cluster as another member's (rules K1 to K3). Either the cluster has changed its settings, or the
+// machine has moved to another cluster with the same name.
 
-// An Origin describes a copy at the moment when its encryption keys changed. Its times are those of
+// An Origin describes a copy at the moment when its settings changed. Its times are those of
 // stamps.
 type Origin struct {
 	Since   uint64   // The copy began then, or it is 0 if it never met another one.
@@ -124,19 +124,22 @@ type Inquiry struct {
 	store  *Store
 	doubt  *doubt // It outlasts the doubt of the store.
 	places []uint64
+	// hasMoved says that we were sent to members that we never knew. Their copy then has to show
+	// that it is of our cluster.
+	hasMoved bool
 
 	hasBegun bool
 	isOver   bool // The member's copy is of our cluster, or shows nothing.
-	// isAcquainted says that a member of our former cluster is in theirs. It may have moved there
-	// before us, or have restarted without its maps.
+	// isAcquainted says that their copy began with ours, or that a member of our former cluster is
+	// in theirs. That member may have moved there before us, or have restarted without its maps.
 	isAcquainted bool
 	ranBeside    bool // Their copy began while ours was in use.
 	hasRival     bool // A member that we never knew wrote one of our keys while our copy was in use.
 }
 
 // NewInquiry begins an inquiry with the member that is the given writer. The store must be doubted.
-func (s *Store) NewInquiry(writer uint64) *Inquiry {
-	return &Inquiry{store: s, doubt: s.doubt, isAcquainted: s.doubt.writers[writer]}
+func (s *Store) NewInquiry(writer uint64, hasMoved bool) *Inquiry {
+	return &Inquiry{store: s, doubt: s.doubt, hasMoved: hasMoved, isAcquainted: s.doubt.writers[writer]}
 }
 
 func inquiryHello() []byte { return history{}.append([]byte{askHello}) }
@@ -184,9 +187,9 @@ func (q *Inquiry) handleHello(answer []byte) error {
 	ours, theirs := q.doubt.since, readHistory(answer).since
 	isEmpty := binary.BigEndian.Uint64(answer[historySize:]) == 0
 	q.hasBegun = true
-	q.isOver = isEmpty || max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
-	// TODO: The copy of a cluster of one begins only when it meets us. Its oldest stamp would show
-	// that it ran beside ours, whose other keys now enter that cluster.
+	isAsOld := max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
+	q.isOver = isEmpty || (isAsOld && !q.hasMoved)
+	q.isAcquainted = q.isAcquainted || isAsOld
 	q.ranBeside = theirs <= q.doubt.until
 	if q.isOver {
 		return nil
@@ -223,12 +226,15 @@ func (q *Inquiry) handleRecords(answer []byte) error {
 
 // weigh notes what an entry of the other member says about its cluster.
 func (q *Inquiry) weigh(theirs *Entry) {
-	if ours := q.store.Get(theirs.Map, theirs.Key); ours == nil || !q.store.isDoubted(ours) {
+	ours := q.store.Get(theirs.Map, theirs.Key)
+	if ours == nil || !q.store.isDoubted(ours) {
 		return // We have written the key meanwhile, and this may be our own write.
 	}
 	stamp := theirs.latest()
 	isKnown, isOfOurTime := q.doubt.writers[stamp.Writer], stamp.Time <= q.doubt.until
 	switch {
+	case isKnown && q.hasMoved: // The writer is only an address, which the other cluster may use too.
+		q.isOver = q.isOver || stamp == ours.latest()
 	case isKnown && isOfOurTime:
 		q.isOver = true
 	case isKnown:
@@ -240,5 +246,6 @@ func (q *Inquiry) weigh(theirs *Entry) {
 
 // IsForeign reports, at the end, whether the doubted entries are of another cluster (rule K2).
 func (q *Inquiry) IsForeign() bool {
-	return q.store.IsDoubted() && !q.isOver && (q.hasRival || (q.ranBeside && !q.isAcquainted))
+	isStranger := (q.ranBeside || q.hasMoved) && !q.isAcquainted
+	return q.store.IsDoubted() && !q.isOver && (q.hasRival || isStranger)
 }

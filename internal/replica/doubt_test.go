@@ -24,7 +24,12 @@ func (c *cluster) rekey(i int, members ...int) {
 // isForeign runs an inquiry of a with b.
 func (c *cluster) isForeign(a, b int) bool {
 	c.t.Helper()
-	q := c.stores[a].NewInquiry(c.stores[b].Writer)
+	return c.judge(c.stores[a].NewInquiry(c.stores[b].Writer, false), b)
+}
+
+// judge runs an inquiry with b, and reports whether the entries are foreign.
+func (c *cluster) judge(q *Inquiry, b int) bool {
+	c.t.Helper()
 	for question := q.Next(); question != nil; question = q.Next() {
 		answer, err := c.stores[b].Answer(c.clock(b), question)
 		if c.stores[b].IsDoubted() {
@@ -103,6 +108,50 @@ func TestInquiryNeedsEvidenceOfAnotherCluster(t *testing.T) {
 	}
 }
 
+// Rule K2. Store 0 was in a cluster with store 1, and has been sent to store 2.
+func TestAfterAMoveTheOtherCopyHasToShowThatItIsOurs(t *testing.T) {
+	for name, test := range map[string]struct {
+		meanwhile, later func(*cluster)
+		want             bool
+	}{
+		"it is empty":    {},
+		"it began later": {later: func(c *cluster) { c.set(2, "other", "x") }, want: true},
+		"it began a second later, and has a rival": {meanwhile: func(c *cluster) {
+			c.set(3, "k", "x")
+			c.repair(2, 3)
+		}, want: true},
+		"a former member's address has written there": {meanwhile: func(c *cluster) {
+			c.stores[2].Writer = c.stores[1].Writer
+			c.set(2, "k", "x")
+			c.stores[2].Writer = 99
+		}, want: true},
+		"it has our entry": {later: func(c *cluster) { c.hand(1, 2, c.stores[1].Get("m", "k")) }},
+		"it has our beginning, and all is rewritten": {later: func(c *cluster) {
+			c.repair(2, 1)
+			c.set(2, "k", "rewritten")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 4)
+			c.set(0, "k", "ours")
+			c.repair(1, 0)
+			c.pass(time.Second)
+			if test.meanwhile != nil {
+				test.meanwhile(c)
+			}
+			c.pass(time.Minute)
+			c.repair(0, 1)
+			c.rekey(0, 1)
+			if test.later != nil {
+				test.later(c)
+			}
+			if got := c.judge(c.stores[0].NewInquiry(c.stores[2].Writer, true), 2); got != test.want {
+				t.Errorf("the entries are foreign: %v", got)
+			}
+		})
+	}
+}
+
 // Rule K3.
 func TestOnlyWritesSinceTheChangeOfKeysOutlastAVerdict(t *testing.T) {
 	c := newCluster(t, 2).merging(union)
@@ -136,7 +185,7 @@ func TestInquiryRefusesMalformedAnswers(t *testing.T) {
 		c := newCluster(t, 1)
 		c.set(0, "k", "x")
 		c.rekey(0)
-		q := c.stores[0].NewInquiry(2)
+		q := c.stores[0].NewInquiry(2, false)
 		var err error
 		for _, answer := range answers {
 			err = q.Handle(answer)

@@ -32,6 +32,10 @@ type State struct {
 	LacksMaps bool `json:"lacks_maps,omitempty"`
 	// HasJournal tells a lost file of maps from one that was never needed. It is as new as LacksMaps.
 	HasJournal bool `json:"has_journal,omitempty"`
+
+	// Seeds has the "host:port" of the seeds through which the node looked for its cluster. It is
+	// empty if there were none, and nil in the files of 0.11 and earlier releases.
+	Seeds []string `json:"seeds,omitzero"`
 }
 
 type member struct {

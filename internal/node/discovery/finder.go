@@ -70,6 +70,17 @@ type Config struct {
 	Found func(seed netip.AddrPort, member swim.ID)
 	// FoundOwn is called when a seed resolves to this node's own address.
 	FoundOwn func()
+	// LookedUp is called with the result of each lookup of a seed, before any of its addresses is
+	// asked. It does not run on the loop.
+	LookedUp func(Seed)
+}
+
+// A Seed is the result of a lookup.
+type Seed struct {
+	Name     string    // Name has the form "host:port".
+	Others   []swim.ID // Others has an identity of generation 0 for each address but our own.
+	IsSelf   bool      // Our own address was among the addresses.
+	HasHeard bool      // The node has already heard a member.
 }
 
 // NewFinder returns a finder without seeds.
@@ -206,6 +217,10 @@ func (d *Finder) lookUp(s *source, h *seedset.Host) {
 	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
 	defer cancel()
 	ids, listsSelf, err := d.addresses(ctx, h.Name)
+	seed := Seed{Name: h.Name, Others: ids, IsSelf: listsSelf}
+	if d.loop.Do(func() { seed.HasHeard = d.heard }) == nil {
+		d.cfg.LookedUp(seed)
+	}
 	d.during(s, func() {
 		if !slices.Contains(s.Hosts, h) {
 			return // the source has dropped it meanwhile

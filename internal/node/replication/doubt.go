@@ -29,7 +29,7 @@ func (m *Maps) inquire(ctx context.Context, with swim.ID) error {
 	var q *replica.Inquiry
 	m.With(func(s *replica.Store) {
 		if s.IsDoubted() {
-			q = s.NewInquiry(m.cfg.WriterOf(with))
+			q = s.NewInquiry(m.cfg.WriterOf(with), m.cfg.HasMoved())
 		}
 	})
 	if q == nil {

@@ -21,6 +21,7 @@ func newStranger(t *testing.T, name string) (stranger, other *Maps, id swim.ID) 
 	stranger = s.newMaps(letters)
 	stranger.cfg.Foreign = func(*replica.Store) {}
 	stranger.cfg.DoubtEnded = func() {}
+	stranger.cfg.HasMoved = func() bool { return false }
 	former := &replica.Store{Writer: 99, Merge: map[string]replica.MergeFunc{"m": letters}}
 	former.Save = func(record []byte) {
 		stranger.With(func(store *replica.Store) { assert.Must(t, store.Load(time.Now(), record)) })

@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/statefile"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // This file remembers that the maps were saved under other encryption keys, until the node knows
@@ -40,13 +39,14 @@ func (s *Dir) originPath() string { return filepath.Join(s.cfg.Path, originFileN
 // findOrigin notes whether the maps were saved under other keys. It must run before the state is
 // set aside.
 func (s *Dir) findOrigin() {
+	state := statefile.Peek(s.cfg.Path)
+	s.trail.load(state)
 	s.origin = s.loadOrigin()
 	if s.origin != nil && !s.hasOtherKeys(s.origin.Keys) { // The node has its former keys again.
 		s.origin = nil
 		s.removeOrigin()
 		return
 	}
-	state := statefile.Peek(s.cfg.Path)
 	_, noMaps := os.Stat(filepath.Join(s.cfg.Path, mapsFileName))
 	if noMaps != nil || !state.Addr.IsValid() || !s.hasOtherKeys(state.Keys) {
 		return
@@ -56,9 +56,7 @@ func (s *Dir) findOrigin() {
 	}
 	s.origin.Copy = nil // After a second change of keys, the writes since the first are doubted too.
 	s.origin.Members = append(s.origin.Members, state.Addr.String())
-	for _, u := range state.Records(swim.Addr{}) {
-		s.origin.Members = append(s.origin.Members, u.ID.Addr().String())
-	}
+	s.origin.Members = append(s.origin.Members, membersOf(state)...)
 	s.origin.Members = slices.Compact(slices.Sorted(slices.Values(s.origin.Members)))
 	s.saveOrigin()
 }
@@ -98,9 +96,23 @@ func (s *Dir) Doubt(store *replica.Store, writerOf func(addr string) uint64) {
 	}
 	s.origin = nil
 	store.Doubt(o)
+	s.trail.setDoubt(store.IsDoubted())
 	if !store.IsDoubted() {
 		s.removeOrigin()
 	}
+}
+
+// DoubtImplicit tells the store if its entries were loaded from an implicit directory, and all
+// seeds so far are new. The user has not asked to keep those entries, and may not know of them.
+func (s *Dir) DoubtImplicit(store *replica.Store, writerOf func(addr string) uint64) {
+	if s.cfg.claim == nil || !s.trail.beginDoubtIfAllNew() {
+		return
+	}
+	o := store.Origin()
+	for addr := range s.trail.former {
+		o.Writers = append(o.Writers, writerOf(addr))
+	}
+	store.Doubt(o)
 }
 
 // EndDoubt removes the file, once the journal has saved the removal of any entries. If that fails,
@@ -108,6 +120,8 @@ func (s *Dir) Doubt(store *replica.Store, writerOf func(addr string) uint64) {
 func (s *Dir) EndDoubt(ctx context.Context) {
 	if s.maps.journal.Sync(ctx) == nil {
 		s.removeOrigin()
+		s.trail.setDoubt(false)
+		s.cfg.Env.DoIfOpen(s.Touch)
 	}
 }
 

@@ -18,9 +18,6 @@ import (
 
 // ImplicitDir returns the directory for the maps of an agent without --data-dir, which need not
 // exist. The path is empty if the agent wants none, and with an error if its user has no home.
-//
-// TODO: Maps that an earlier experiment has left there enter any cluster with the same name and
-// key.
 func (p *Plan) ImplicitDir() (string, error) {
 	isChosen := p.set.dataDir != "" || p.set.given["data-dir"] != ""
 	// With a random port, the next run could not tell its own directory from those of others.

@@ -1,0 +1,160 @@
+package keeping
+
+import (
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/insight"
+)
+
+// This file checks rules K1 and K2 of replication for machines that get other seeds.
+
+// home gives a member the default directory of an agent.
+func (w *world) home(machine int) option {
+	w.disk(machine)
+	return func(c *selkie.Config) { insight.SetImplicitDir(c, w.disks[machine], nil) }
+}
+
+// experiment runs a member for a while, which writes the rate 1 and turns debugging on.
+func (w *world) experiment(machine int, options ...option) {
+	m := w.start(machine, options...)
+	m.setRate("1")
+	assert.Must(w.t, m.Map("settings").Set("debug", []byte("on")))
+	time.Sleep(10 * time.Second)
+	m.leave()
+}
+
+func wantSetAside(t *testing.T, moved *member, cluster ...*member) {
+	t.Helper()
+	time.Sleep(20 * time.Second)
+	for _, m := range append(cluster, moved) {
+		wantRate(t, "100", m)
+		if _, isFound := m.Map("settings").Get("debug"); isFound {
+			t.Errorf("%s has an entry of the experiment", m.Self().Name())
+		}
+	}
+	if nodetest.ProblemOf(moved.Node, selkie.ProblemSetAside) == "" {
+		t.Error("the member does not report that it has set its maps aside")
+	}
+}
+
+func TestTheMapsOfAnExperimentStayOutOfAnotherCluster(t *testing.T) {
+	for name, join := range map[string]func(*world) *member{
+		"by a seed": func(w *world) *member { return w.start(5, w.home(5), seeds(0)) },
+		"by Join": func(w *world) *member {
+			m := w.start(5, w.home(5))
+			time.Sleep(time.Minute)
+			assert.Must(w.t, m.Join(w.within(time.Minute), addr(0).String()))
+			return m
+		},
+		"after a start behind a cut": func(w *world) *member {
+			w.cutOff(5)
+			m := w.start(5, w.home(5), seeds(0))
+			time.Sleep(20 * time.Second)
+			m.kill()
+			w.heal()
+			return w.start(5, w.home(5), seeds(0))
+		},
+	} {
+		t.Run("into an older cluster "+name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				cluster := w.cluster(1)
+				w.experiment(5, w.home(5))
+				wantSetAside(t, join(w), cluster...)
+			})
+		})
+		t.Run("into a younger cluster "+name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				w.experiment(5, w.home(5))
+				cluster := w.cluster(2, seeds(0))
+				wantSetAside(t, join(w), cluster...)
+			})
+		})
+	}
+}
+
+func TestAnExperimentDoesNotOverwriteAClusterWhoseSeedsListItsMachine(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cluster := w.cluster(2, seeds(0, 1))
+		w.experiment(5, w.home(5))
+		wantSetAside(t, w.start(5, w.home(5), seeds(0, 1, 5)), cluster...)
+	})
+}
+
+func TestARestartedClusterOfOneKeepsAnExperimentOut(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.cluster(1, w.home(0))[0].leave()
+		first := w.start(0, w.home(0))
+		w.experiment(5, w.home(5))
+		wantSetAside(t, w.start(5, w.home(5), seeds(0)), first)
+	})
+}
+
+func TestAMachineWithAnotherKeyAndOtherSeedsStaysOutOfAYoungerCluster(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.experiment(5, w.disk(5), nodetest.WithKeys(selkie.NewKey()))
+		key := nodetest.WithKeys(selkie.NewKey())
+		cluster := w.cluster(1, key)
+		wantSetAside(t, w.start(5, w.disk(5), key, seeds(0)), cluster...)
+	})
+}
+
+func TestTheOnlyCopySurvivesOrdinaryChangesOfTheSeeds(t *testing.T) {
+	newcomer := func(w *world, options ...option) *member {
+		m := w.start(1, options...)
+		assert.Must(w.t, m.Map("other").Set("k", []byte("v")))
+		time.Sleep(15 * time.Second)
+		return m
+	}
+	for name, test := range map[string]struct {
+		before option
+		after  func(*world) []*member
+	}{
+		"it joins an empty member": {seeds(), func(w *world) []*member {
+			return []*member{w.start(1), w.start(0, w.home(0), seeds(1))}
+		}},
+		"a member that has written joins it": {seeds(), func(w *world) []*member {
+			return []*member{newcomer(w, seeds(0)), w.start(0, w.home(0))}
+		}},
+		"the seeds now list both": {seeds(), func(w *world) []*member {
+			return []*member{newcomer(w, seeds(0, 1)), w.start(0, w.home(0), seeds(0, 1))}
+		}},
+		"its seed starts at last": {seeds(1), func(w *world) []*member {
+			return []*member{newcomer(w), w.start(0, w.home(0), seeds(1))}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				first := w.start(0, w.home(0), test.before)
+				first.setRate("100")
+				time.Sleep(10 * time.Second)
+				first.leave()
+				all := test.after(w)
+				time.Sleep(time.Minute)
+				wantRate(t, "100", all...)
+			})
+		})
+	}
+}
+
+func TestAMemberKeepsItsLastWriteWhenAllItsSeedsWereReplaced(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		first := w.cluster(1)[0]
+		away := w.start(5, w.home(5), seeds(0))
+		time.Sleep(15 * time.Second)
+		w.cutOff(5)
+		away.setRate("200")
+		time.Sleep(3 * time.Second)
+		away.kill()
+		w.heal()
+		heir := w.start(1, seeds(0))
+		time.Sleep(time.Minute)
+		first.leave()
+		away = w.start(5, w.home(5), seeds(1))
+		time.Sleep(20 * time.Second)
+		wantRate(t, "200", heir, away)
+	})
+}
