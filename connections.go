@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/identity"
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/problem"
@@ -66,7 +67,7 @@ func (c connections) noteLoad(core loop.Core, budget *pace.Budget) {
 
 // attach gives the transport access to the member list, and callbacks for broken connections and
 // incompatible peers.
-func (c connections) attach(view func() *view, hasKey func() bool, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
+func (c connections) attach(view func() *view, hasKey func() bool, users *link.Users, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
 	if c.transport == nil {
 		return
 	}
@@ -75,6 +76,7 @@ func (c connections) attach(view func() *view, hasKey func() bool, broken func(I
 		IsMember: func(at netip.AddrPort) bool { return view().isActive(at) },
 		Stranger: stranger,
 		HasKey:   hasKey,
+		Users:    users,
 		Broken: func(at netip.AddrPort) {
 			id, _ := identity.At(at, 0) // no member has the zero identity
 			if m, ok := view().find(id.Addr()); ok && !m.Self {

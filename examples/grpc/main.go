@@ -129,7 +129,10 @@ func run(args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return roles[args[0]](ctx, selkie.Config{Bind: args[1], Seeds: args[2:], Cluster: "default", Log: slog.Default()})
+	return roles[args[0]](ctx, selkie.Config{
+		Bind: args[1], Seeds: args[2:], Cluster: "default", Log: slog.Default(),
+		KeyFile: os.Getenv("SELKIE_KEY_FILE"), // A cluster of several machines needs a key.
+	})
 }
 
 func main() {

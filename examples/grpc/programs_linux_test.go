@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 		m.Run()
 	default:
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-		err := program(ctx, selkie.Config{Name: os.Args[1], Bind: os.Args[1], Seeds: os.Args[2:], Cluster: "default", Log: slog.Default()})
+		err := program(ctx, selkie.Config{Name: os.Args[1], Bind: os.Args[1], Seeds: os.Args[2:], Cluster: "default", Insecure: true, Log: slog.Default()})
 		stop()
 		if err != nil {
 			log.Fatal(err)

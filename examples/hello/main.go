@@ -27,6 +27,7 @@ func main() {
 		Bind:    os.Args[1],  // this member's address
 		Seeds:   os.Args[2:], // members to join
 		Cluster: "default",
+		KeyFile: os.Getenv("SELKIE_KEY_FILE"), // needed beyond loopback
 	})
 	if err != nil {
 		log.Fatal(err)

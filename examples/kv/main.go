@@ -135,7 +135,10 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	node, err := selkie.Start(ctx, selkie.Config{Bind: os.Args[1], Seeds: os.Args[3:], Cluster: "default", Log: slog.Default()})
+	node, err := selkie.Start(ctx, selkie.Config{
+		Bind: os.Args[1], Seeds: os.Args[3:], Cluster: "default", Log: slog.Default(),
+		KeyFile: os.Getenv("SELKIE_KEY_FILE"), // A cluster of several machines needs a key.
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

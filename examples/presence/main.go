@@ -26,7 +26,10 @@ func main() {
 	if len(os.Args) < 3 {
 		log.Fatal("usage: presence HTTP-ADDRESS CLUSTER-ADDRESS [SEED...]")
 	}
-	err := run(os.Args[1], selkie.Config{Bind: os.Args[2], Seeds: os.Args[3:], Cluster: "default"})
+	err := run(os.Args[1], selkie.Config{
+		Bind: os.Args[2], Seeds: os.Args[3:], Cluster: "default",
+		KeyFile: os.Getenv("SELKIE_KEY_FILE"), // A cluster of several machines needs a key.
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

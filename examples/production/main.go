@@ -13,7 +13,6 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -33,14 +32,6 @@ func run(ip string, seeds []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	text, err := os.ReadFile("key")
-	if err != nil {
-		return err
-	}
-	key, err := selkie.ParseKey(strings.TrimSpace(string(text)))
-	if err != nil {
-		return err
-	}
 	listener, err := net.Listen("tcp", net.JoinHostPort(ip, "8080"))
 	if err != nil {
 		return err
@@ -50,7 +41,7 @@ func run(ip string, seeds []string) error {
 		Bind:     net.JoinHostPort(ip, "7946"),
 		Seeds:    seeds,
 		Cluster:  "shop-production",
-		Keys:     []selkie.Key{key},
+		KeyFile:  "key",
 		DataDir:  "data",
 		Services: []selkie.Service{web},
 		Drained:  "starting",

@@ -25,6 +25,7 @@ func TestNodeJoinsInTheFormatOfFoca(t *testing.T) {
 		cfg.Bind = "10.0.0.7:7946"
 		cfg.Seeds = []string{"10.0.0.5:7946"} // a member that runs foca
 		cfg.Wire = selkie.WireFoca            // WireFocaPostcard for foca 2
+		cfg.Insecure = true                   // foca's format has no keys
 		cfg.Log = slog.Default()
 		node, err := selkie.Start(ctx, cfg)
 		if err != nil {

@@ -3,6 +3,7 @@
 package tcplink
 
 import (
+	"net"
 	"net/netip"
 	"time"
 
@@ -63,11 +64,22 @@ type Node struct {
 	// HasKey reports whether the node has a key, with which its peers count the second copy of a
 	// datagram as a replay.
 	HasKey func() bool
+	// Users decides with whom the transport exchanges datagrams. It is nil before Attach.
+	Users Users
+}
+
+// Users keeps out the other users of a machine.
+type Users interface {
+	// CheckCaller returns nil if a connection that was accepted may be used.
+	CheckCaller(net.Conn) error
+	// CheckListener returns nil if a connection that was dialled to an address may be used.
+	CheckListener(netip.AddrPort) error
 }
 
 // A Status is the state of a [Transport]. Its texts are empty where all is well.
 type Status struct {
 	Kind      Kind
+	IsSocket  bool      // The connections are those of the operating system.
 	Expiry    time.Time // of our certificate, or of one above it
 	IsOverdue bool      // that certificate should have been renewed by now
 

@@ -86,6 +86,7 @@ func beSelkie(p program) (err error) {
 		Transport: transport,
 		Seeds:     []string{netip.AddrPortFrom(p.Seed, transport.LocalAddr().Port()).String()},
 		Keys:      keys,
+		Insecure:  len(keys) == 0,
 		Protocol:  swim.Config{RestartGrace: p.Options.Grace},
 	})
 	if err != nil {

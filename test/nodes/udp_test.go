@@ -47,7 +47,7 @@ func TestNodesOverUDPFindEachOtherAndLeave(t *testing.T) {
 
 func TestUnspecifiedAddressMustBeAdvertised(t *testing.T) {
 	t.Parallel()
-	cfg := selkie.Config{Bind: "0.0.0.0:0"}
+	cfg := selkie.Config{Bind: "0.0.0.0:0", Keys: []selkie.Key{selkie.NewKey()}}
 	if n, err := selkie.Start(t.Context(), cfg); err == nil {
 		t.Errorf("started as %v", n.Self())
 	}

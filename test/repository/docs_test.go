@@ -28,7 +28,8 @@ func service() {
 	node, err := selkie.Start(ctx, selkie.Config{
 		Bind:    "127.0.0.1:7950",
 		Seeds:   []string{"127.0.0.1:7946"},
-		Cluster: "default", // the name that agents use
+		Cluster: "default",                    // the name that agents use
+		KeyFile: os.Getenv("SELKIE_KEY_FILE"), // needed beyond loopback
 		Log:     slog.Default(),
 	})
 	if err != nil {

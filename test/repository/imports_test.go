@@ -39,6 +39,7 @@ var rooms = []room{
 	{path: "internal/node/replication", ours: []string{"swim", "internal"}, noWorld: true},
 	{path: "internal/node/pathcheck/reach", ours: []string{"swim"}, noWorld: true},
 	{path: "internal/dev", ours: []string{".", "swim", "foca", "transport", "client", "internal"}},
+	{path: "internal/keyfile", ours: []string{"transport/sealed", "internal/input", "internal/nokey"}, noWorld: true},
 	{path: "internal/statefile", ours: []string{"swim", "internal/durable"}},
 	{path: "internal/inspect", ours: []string{"swim", "internal/tcplink"}, noWorld: true},
 	{path: "internal/access", ours: []string{"internal/concern", "internal/escape", "internal/input", "internal/inspect", "internal/nokey", "internal/tcplink"}, noWorld: true},

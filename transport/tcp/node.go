@@ -31,6 +31,7 @@ func (s nodeSide) AreHandshakesSlow() bool {
 func (s nodeSide) Status() tcplink.Status {
 	t := s.t
 	status := tcplink.Status{Kind: t.kind(), Dropped: t.dropped.Load(), Refused: t.refused.Load()}
+	_, status.IsSocket = t.network.(port)
 	conns, shortage := t.peers.status()
 	status.Conns = conns
 	status.Connections = concern.Connections.With(shortage)

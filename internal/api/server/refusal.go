@@ -21,7 +21,8 @@ const (
 
 func (g *guard) refuseToken(w http.ResponseWriter, r *http.Request) {
 	if g.isLocked {
-		refuseUnauthorized(w, "this program serves only its probes: set admin.Options.Token in it, or Public behind a login of its own")
+		// The realm tells the web UI not to ask for a token.
+		refuseUnauthorized(w, "selkie-locked", "this program serves only its probes: set admin.Options.Token in it, or Public behind a login of its own")
 		return
 	}
 	header := input.Trim(r.Header.Get("Authorization"))

@@ -116,6 +116,8 @@ func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember f
 				kind = concern.OtherTransport
 			} else if k.why == identity.TooOld {
 				kind = concern.TooOld
+			} else if k.why == identity.OtherUser {
+				kind = concern.OtherUser
 			}
 		}
 	}

@@ -31,17 +31,17 @@ const lookAgain = time.Minute
 func (k *Keyring) settle(f *File) (*File, error) {
 	ended, deadlines := k.file.dropped(), make(map[selkie.KeyID]time.Time)
 	for _, l := range f.lines {
-		id := l.key.ID()
-		if _, hasEnded := ended[id]; hasEnded || l.retired.IsZero() {
+		id := l.Key.ID()
+		if _, hasEnded := ended[id]; hasEnded || l.Retired.IsZero() {
 			continue
 		}
 		now := time.Now()
-		deadlines[id] = now.Add(l.retired.Sub(k.now()))
+		deadlines[id] = now.Add(l.Retired.Sub(k.now()))
 		if earlier, ok := k.deadlines[id]; ok && earlier.Before(deadlines[id]) {
 			deadlines[id] = earlier
 		}
 		if time.Until(deadlines[id]) <= 0 {
-			ended[id] = slices.MinFunc([]time.Time{l.retired, k.now()}, time.Time.Compare)
+			ended[id] = slices.MinFunc([]time.Time{l.Retired, k.now()}, time.Time.Compare)
 			delete(deadlines, id)
 		}
 	}
@@ -134,8 +134,8 @@ func (k *Keyring) removeDroppedKeys() string {
 	}
 	var lines []string
 	for i, l := range saved.lines {
-		if _, hasEnded := ended[l.key.ID()]; hasEnded && l.isKey {
-			lines = append(lines, fmt.Sprintf("line %d (key %v)", i+1, l.key.ID()))
+		if _, hasEnded := ended[l.Key.ID()]; hasEnded && l.IsKey {
+			lines = append(lines, fmt.Sprintf("line %d (key %v)", i+1, l.Key.ID()))
 		}
 	}
 	if len(lines) == 0 {

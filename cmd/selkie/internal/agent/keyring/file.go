@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/systemd"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/durable"
-	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/keyfile"
 	"github.com/selkie-go/selkie/internal/nokey"
 )
 
@@ -24,15 +24,7 @@ import (
 type File struct {
 	path     string
 	readable bool // every user is allowed to read it
-	lines    []keyLine
-}
-
-// A keyLine is a line with a key, a comment, or an empty line.
-type keyLine struct {
-	text    string // text is the whole line if it has no key, and otherwise the comment after the key.
-	isKey   bool
-	key     selkie.Key
-	retired time.Time // end of its acceptance; zero if it is not retired
+	lines    []keyfile.Line
 }
 
 // Path returns the path with which the file was read.
@@ -68,62 +60,11 @@ func ReadFile(path string, readable bool) (*File, error) {
 
 // parseKeyFile reads the text of the file at path. At least one key must not be retired.
 func parseKeyFile(path string, saved []byte) (*File, error) {
-	text, err := input.Text(saved)
+	lines, err := keyfile.Parse(path, saved)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, err
 	}
-	f := &File{path: path}
-	seen := make(map[selkie.Key]int)
-	for number, line := range input.Lines(string(text)) {
-		l, err := parseKeyLine(strings.TrimLeft(line, "\ufeff"))
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", path, number, err)
-		}
-		if first := seen[l.key]; l.isKey && first != 0 {
-			return nil, fmt.Errorf("%s:%d: key %v is in line %d already", path, number, l.key.ID(), first)
-		}
-		if l.isKey {
-			seen[l.key] = number
-		}
-		f.lines = append(f.lines, l)
-	}
-	if len(seen) == 0 {
-		return nil, fmt.Errorf("%s contains no key: remove the file, and create it with 'selkie keygen'", path)
-	}
-	if f.primary() < 0 {
-		return nil, fmt.Errorf("all keys in %s are retired: at least one must have no retired=TIME", path)
-	}
-	return f, nil
-}
-
-func parseKeyLine(text string) (l keyLine, err error) {
-	before, _, _ := strings.Cut(text, "#")
-	if strings.Contains(before, "\x00") {
-		return l, errors.New("the line is not in UTF-8: save the file as UTF-8")
-	}
-	text = strings.ReplaceAll(text, "\x00", "") // A comment must not look like UTF-16 when it is written back.
-	fields := input.Words(before)
-	if len(fields) == 0 {
-		return keyLine{text: text}, nil
-	}
-	l.isKey = true
-	l.text = text[len(before):]
-	if strings.EqualFold(input.Bare(fields[0]), nokey.Name) {
-		l.key = selkie.NoKey()
-	} else if l.key, err = selkie.ParseKey(input.Bare(fields[0])); err != nil {
-		return l, errors.New("the line does not begin with a key: 32 bytes in base64")
-	}
-	for _, field := range fields[1:] {
-		until, ok := input.CutKeyword(field, "retired=")
-		if !ok {
-			return l, fmt.Errorf("after key %v only retired= with a time and a # comment are allowed", l.key.ID())
-		}
-		l.retired, err = time.Parse(time.RFC3339, strings.ToUpper(input.Bare(until)))
-		if year := l.retired.UTC().Year(); err != nil || year < 1970 || year > 9999 {
-			return l, fmt.Errorf("after retired= of key %v there must be a time such as 2006-01-02T15:04:05Z", l.key.ID())
-		}
-	}
-	return l, nil
+	return &File{path: path, lines: lines}, nil
 }
 
 // text returns the content of the file.
@@ -131,16 +72,16 @@ func (f *File) text() []byte {
 	var b bytes.Buffer
 	for _, l := range f.lines {
 		var words []string
-		if l.key == selkie.NoKey() {
+		if l.Key == selkie.NoKey() {
 			words = append(words, nokey.Name)
-		} else if l.isKey {
-			words = append(words, l.key.Reveal())
+		} else if l.IsKey {
+			words = append(words, l.Key.Reveal())
 		}
-		if !l.retired.IsZero() {
-			words = append(words, "retired="+l.retired.UTC().Format(time.RFC3339))
+		if !l.Retired.IsZero() {
+			words = append(words, "retired="+l.Retired.UTC().Format(time.RFC3339))
 		}
-		if l.text != "" {
-			words = append(words, l.text)
+		if l.Text != "" {
+			words = append(words, l.Text)
 		}
 		b.WriteString(strings.Join(words, " "))
 		b.WriteByte('\n')
@@ -149,24 +90,22 @@ func (f *File) text() []byte {
 }
 
 // primary returns the line of the primary key, or -1.
-func (f *File) primary() int {
-	return slices.IndexFunc(f.lines, func(l keyLine) bool { return l.isKey && l.retired.IsZero() })
-}
+func (f *File) primary() int { return keyfile.Primary(f.lines) }
 
 // Accepted returns the keys that are accepted at a time, the primary one first, and the time when
 // the next of them ends, or zero.
 func (f *File) Accepted(now time.Time) (keys []selkie.Key, until time.Time) {
 	primary := f.primary()
-	keys = append(keys, f.lines[primary].key)
+	keys = append(keys, f.lines[primary].Key)
 	for i, l := range f.lines {
 		switch {
-		case !l.isKey || i == primary:
-		case l.retired.IsZero():
-			keys = append(keys, l.key)
-		case l.retired.After(now):
-			keys = append(keys, l.key)
-			if until.IsZero() || l.retired.Before(until) {
-				until = l.retired
+		case !l.IsKey || i == primary:
+		case l.Retired.IsZero():
+			keys = append(keys, l.Key)
+		case l.Retired.After(now):
+			keys = append(keys, l.Key)
+			if until.IsZero() || l.Retired.Before(until) {
+				until = l.Retired
 			}
 		}
 	}
@@ -182,8 +121,8 @@ func (f *File) keys() []selkie.Key {
 // retiring names the retired keys that are still accepted, with the ends of their grace periods.
 func (f *File) retiring(now time.Time) (names []string) {
 	for _, l := range f.lines {
-		if l.retired.After(now) {
-			names = append(names, fmt.Sprintf("%v until %s", l.key.ID(), l.retired.UTC().Format(time.RFC3339)))
+		if l.Retired.After(now) {
+			names = append(names, fmt.Sprintf("%v until %s", l.Key.ID(), l.Retired.UTC().Format(time.RFC3339)))
 		}
 	}
 	return names
@@ -205,7 +144,7 @@ func (f *File) summary(now time.Time) []any {
 
 // find returns the index of the line of a key.
 func (f *File) find(id selkie.KeyID) (int, error) {
-	i := slices.IndexFunc(f.lines, func(l keyLine) bool { return l.isKey && l.key.ID() == id })
+	i := slices.IndexFunc(f.lines, func(l keyfile.Line) bool { return l.IsKey && l.Key.ID() == id })
 	if i < 0 {
 		return i, fmt.Errorf("%w: %v is not in %s", errUnknownKey, id, f.path)
 	}
@@ -217,9 +156,9 @@ func (f *File) find(id selkie.KeyID) (int, error) {
 func (f *File) add(key selkie.Key) *File {
 	next := &File{path: f.path, readable: f.readable, lines: slices.Clone(f.lines)}
 	for i, l := range next.lines {
-		if l.isKey && l.key == key {
+		if l.IsKey && l.Key == key {
 			primary := next.primary()
-			next.lines[i].retired = time.Time{}
+			next.lines[i].Retired = time.Time{}
 			if i < primary { // move it behind the primary one
 				line := next.lines[i]
 				next.lines = slices.Insert(slices.Delete(next.lines, i, i+1), primary, line)
@@ -227,7 +166,7 @@ func (f *File) add(key selkie.Key) *File {
 			return next
 		}
 	}
-	next.lines = append(next.lines, keyLine{isKey: true, key: key})
+	next.lines = append(next.lines, keyfile.Line{IsKey: true, Key: key})
 	return next
 }
 
@@ -238,7 +177,7 @@ func (f *File) use(id selkie.KeyID) (*File, error) {
 		return nil, err
 	}
 	line := f.lines[i]
-	if !line.retired.IsZero() {
+	if !line.Retired.IsZero() {
 		return nil, fmt.Errorf("key %v is retired: add it again first", id)
 	}
 	if i == f.primary() {
@@ -251,7 +190,7 @@ func (f *File) use(id selkie.KeyID) (*File, error) {
 // heading returns the index of the comment that [CreateKeyFile] has put above the key in line i, or
 // i if there is none.
 func (f *File) heading(i int) int {
-	if i > 0 && !f.lines[i-1].isKey && strings.HasPrefix(f.lines[i-1].text, fmt.Sprintf("# Key %v ", f.lines[i].key.ID())) {
+	if i > 0 && !f.lines[i-1].IsKey && strings.HasPrefix(f.lines[i-1].Text, fmt.Sprintf("# Key %v ", f.lines[i].Key.ID())) {
 		return i - 1
 	}
 	return i
@@ -260,7 +199,7 @@ func (f *File) heading(i int) int {
 // endsBy reports whether a key is absent from the file, or expires no later than until.
 func (f *File) endsBy(id selkie.KeyID, until time.Time) bool {
 	i, err := f.find(id)
-	return err != nil || (!f.lines[i].retired.IsZero() && !f.lines[i].retired.After(until))
+	return err != nil || (!f.lines[i].Retired.IsZero() && !f.lines[i].Retired.After(until))
 }
 
 // retire returns the file with the given key set to expire no later than until. It never extends a
@@ -271,7 +210,7 @@ func (f *File) retire(id selkie.KeyID, until time.Time) (*File, error) {
 	}
 	i, _ := f.find(id)
 	next := f.with(slices.Clone(f.lines))
-	next.lines[i].retired = until
+	next.lines[i].Retired = until
 	if next.primary() < 0 {
 		return nil, fmt.Errorf("key %v is the only one: add another one and use it first", id)
 	}

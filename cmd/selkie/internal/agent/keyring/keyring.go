@@ -143,8 +143,8 @@ func (k *Keyring) install(f *File) error {
 		retired[id.String()] = end
 	}
 	for _, l := range f.lines {
-		if !l.retired.IsZero() {
-			retired[l.key.ID().String()] = l.retired.UTC()
+		if !l.Retired.IsZero() {
+			retired[l.Key.ID().String()] = l.Retired.UTC()
 		}
 	}
 	k.retired.Store(&retired)
@@ -275,7 +275,7 @@ func (k *Keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error
 	case err != nil:
 		return k.retireUnheld(id)
 	case k.file.endsBy(id, until):
-		until = k.file.lines[i].retired // The file on the disk may be an older copy without that time.
+		until = k.file.lines[i].Retired // The file on the disk may be an older copy without that time.
 	case !force:
 		err = k.inUse(k.status(id))
 		if err != nil {
@@ -331,8 +331,8 @@ func (k *Keyring) Describe() client.Keys {
 		if !s.Heard.IsZero() {
 			key.Heard = new(wallclock.Of(s.Heard))
 		}
-		if i, err := file.find(s.ID); err == nil && s.Held && !file.lines[i].retired.IsZero() {
-			key.Retired = &file.lines[i].retired
+		if i, err := file.find(s.ID); err == nil && s.Held && !file.lines[i].Retired.IsZero() {
+			key.Retired = &file.lines[i].Retired
 		}
 		info.Keys = append(info.Keys, key)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/keyfile"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
@@ -20,11 +21,11 @@ const maxKeyRecords = 32
 
 var keyRecord = regexp.MustCompile(`^# Key (\w+) was retired, and dropped at (\S+)\.(\s|$)`)
 
-// record parses the comment that marks a dropped key, and returns the key's ID and the end of its
+// recordOf parses the comment that marks a dropped key, and returns the key's ID and the end of its
 // grace period.
-func (l keyLine) record() (id selkie.KeyID, end time.Time, ok bool) {
-	match := keyRecord.FindStringSubmatch(l.text)
-	if l.isKey || match == nil {
+func recordOf(l keyfile.Line) (id selkie.KeyID, end time.Time, ok bool) {
+	match := keyRecord.FindStringSubmatch(l.Text)
+	if l.IsKey || match == nil {
 		return id, end, false
 	}
 	id, idErr := sealed.ParseKeyID(match[1])
@@ -40,7 +41,7 @@ func (f *File) dropped() map[selkie.KeyID]time.Time {
 		return ends
 	}
 	for _, l := range f.lines {
-		if id, end, ok := l.record(); ok {
+		if id, end, ok := recordOf(l); ok {
 			ends[id] = end
 		}
 	}
@@ -60,9 +61,9 @@ func (f *File) drop(some map[selkie.KeyID]time.Time) (*File, error) {
 		case err == nil && isRecorded:
 			next.lines = slices.Delete(next.lines, i, i+1)
 		case err == nil:
-			next.lines[i] = keyLine{text: strings.TrimSpace(text + " " + next.lines[i].text)}
+			next.lines[i] = keyfile.Line{Text: strings.TrimSpace(text + " " + next.lines[i].Text)}
 		case !isRecorded:
-			next.lines = append(next.lines, keyLine{text: text})
+			next.lines = append(next.lines, keyfile.Line{Text: text})
 		}
 	}
 	if next.primary() < 0 {
@@ -74,8 +75,8 @@ func (f *File) drop(some map[selkie.KeyID]time.Time) (*File, error) {
 }
 
 func (f *File) forget(ids ...selkie.KeyID) *File {
-	return f.with(slices.DeleteFunc(slices.Clone(f.lines), func(l keyLine) bool {
-		id, _, ok := l.record()
+	return f.with(slices.DeleteFunc(slices.Clone(f.lines), func(l keyfile.Line) bool {
+		id, _, ok := recordOf(l)
 		return ok && slices.Contains(ids, id)
 	}))
 }
@@ -84,13 +85,13 @@ func (f *File) forget(ids ...selkie.KeyID) *File {
 // next has dropped it.
 func (f *File) revivals(next *File) (warnings []string) {
 	for i, l := range f.lines {
-		if _, err := next.find(l.key.ID()); l.isKey && l.retired.IsZero() && err != nil {
-			warnings = append(warnings, fmt.Sprintf("%s:%d: key %v is ignored, because it was retired and dropped: 'selkie keys add --force' accepts it again", f.path, i+1, l.key.ID()))
+		if _, err := next.find(l.Key.ID()); l.IsKey && l.Retired.IsZero() && err != nil {
+			warnings = append(warnings, fmt.Sprintf("%s:%d: key %v is ignored, because it was retired and dropped: 'selkie keys add --force' accepts it again", f.path, i+1, l.Key.ID()))
 		}
 	}
 	return warnings
 }
 
-func (f *File) with(lines []keyLine) *File {
+func (f *File) with(lines []keyfile.Line) *File {
 	return &File{path: f.path, readable: f.readable, lines: lines}
 }

@@ -100,7 +100,7 @@ func newSettings() *Settings {
 	f.StringVar(&s.keyFile, "key-file", "", "file with the shared key; create it with 'selkie keygen'")
 	s.transport.on(f)
 	f.BoolVar(&s.readable, ReadableFlag, false, "accept key and token files that every user can read")
-	f.BoolVar(&s.insecure, "insecure", false, "allow unencrypted traffic with other machines")
+	f.BoolVar(&s.insecure, "insecure", false, "allow unencrypted traffic with other machines and users")
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart; by default only the maps are kept, in the user's state directory; '' keeps nothing")
 	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http[s]://host:port in addition to the default, a Unix socket named after the port")
 	f.StringVar(&s.adminCert, adminCertFlag, "", "PEM certificate and chain for --admin https://; read again when it changes")

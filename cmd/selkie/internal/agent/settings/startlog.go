@@ -7,7 +7,7 @@ import (
 )
 
 func (p *Plan) logRisks(log *slog.Logger) {
-	if !p.set.transport.isTLS() && p.keys == nil {
+	if p.set.insecure {
 		log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", p.bind)
 	}
 	if reason := p.node.Drained; reason != "" {

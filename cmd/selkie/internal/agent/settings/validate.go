@@ -86,6 +86,7 @@ func (v *validator) validate(ctx context.Context) (*Plan, error) {
 	}
 	p := &Plan{set: s, node: selkie.Config{
 		Advertise: input.Trim(s.advertise), Wire: s.wire.Wire(), Name: s.name, Tags: s.tags, DataDir: s.dataDir,
+		Insecure: s.insecure,
 	}}
 	p.hidesCommands = v.hidesCommands()
 	if !p.node.Wire.Foreign() {

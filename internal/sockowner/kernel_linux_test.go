@@ -1,0 +1,64 @@
+package sockowner
+
+import (
+	"net"
+	"net/netip"
+	"os"
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+func open(t *testing.T) *Kernel {
+	t.Helper()
+	kernel, err := Open()
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, kernel.Close()) })
+	return kernel
+}
+
+func addrOf(a net.Addr) netip.AddrPort { return netip.MustParseAddrPort(a.String()) }
+
+func wantOurs(t *testing.T, what string) func(UID, error) {
+	return func(owner UID, err error) {
+		t.Helper()
+		assert.Must(t, err)
+		assert.Equal(t, "the owner of "+what, owner, UID(os.Geteuid()))
+	}
+}
+
+func TestOwnersOfSockets(t *testing.T) {
+	for _, bind := range []string{"127.0.0.1:0", "[::1]:0"} {
+		t.Run(bind, func(t *testing.T) {
+			kernel := open(t)
+			var config net.ListenConfig
+			listener, err := config.Listen(t.Context(), "tcp", bind)
+			if err != nil {
+				t.Skip(err)
+			}
+			defer listener.Close()
+			at := addrOf(listener.Addr())
+			wantOurs(t, "the listener")(kernel.TCP(at, netip.AddrPort{}))
+
+			caller, err := new(net.Dialer).DialContext(t.Context(), "tcp", at.String())
+			assert.Must(t, err)
+			wantOurs(t, "the caller")(kernel.TCP(addrOf(caller.LocalAddr()), at))
+			assert.Must(t, caller.Close())
+			_, err = kernel.TCP(addrOf(caller.LocalAddr()), at)
+			assert.WantError(t, "a caller that has closed its socket", err, ErrNoSocket)
+
+			socket, err := config.ListenPacket(t.Context(), "udp", bind)
+			assert.Must(t, err)
+			wantOurs(t, "the UDP socket")(kernel.UDP(addrOf(socket.LocalAddr()), at))
+			assert.Must(t, socket.Close())
+		})
+	}
+}
+
+func TestAClosedKernelAnswersNothing(t *testing.T) {
+	kernel := open(t)
+	assert.Must(t, kernel.Close())
+	at := netip.MustParseAddrPort("127.0.0.1:1")
+	_, err := kernel.UDP(at, at)
+	assert.WantError(t, "the question", err, net.ErrClosed)
+}
