@@ -190,7 +190,7 @@ func (c *Credentials) Describe(from string, why Mismatch, key sealed.KeyID) stri
 	case why == OtherCluster:
 		return fmt.Sprintf("%s is of another cluster, but this member uses %q", from, c.cluster)
 	case why == OtherUser:
-		return from + " " + link.ErrOtherUser.Text
+		return from + " " + link.OtherUser
 	case why == TooOld:
 		return from + " runs a release that is too old for this member"
 	case why == NoKey:

@@ -16,7 +16,10 @@ import (
 // This file keeps the other users of a machine out of a keyless cluster on loopback.
 
 // ErrOtherUser means that a socket belongs to another user of this machine.
-var ErrOtherUser = tcplink.Refusal(concern.OtherUser.With("belongs to another user of this machine, and a cluster without a key admits only its own user"))
+var ErrOtherUser error = tcplink.Refusal(concern.OtherUser.With(OtherUser))
+
+// OtherUser says so about an address.
+const OtherUser = "belongs to another user of this machine, and a cluster without a key admits only its own user"
 
 // errNoOwner means that a sender has no socket on this machine, or no longer has one.
 var errNoOwner = errors.New("selkie: the sender is not a process of this user")

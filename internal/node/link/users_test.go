@@ -44,8 +44,8 @@ func TestAPortCountsAsThatOfItsLatestOwner(t *testing.T) {
 		assert.Must(t, users.checkSender(peer))
 
 		open[2] = other
-		assert.WantError(t, "sending", users.checkReceiver(peer), error(ErrOtherUser))
-		assert.WantError(t, "dialling", users.CheckListener(peer), error(ErrOtherUser))
+		assert.WantError(t, "sending", users.checkReceiver(peer), ErrOtherUser)
+		assert.WantError(t, "dialling", users.CheckListener(peer), ErrOtherUser)
 		delete(open, 2)
 		assert.WantError(t, "the other user's last datagram", users.checkSender(peer), errNoOwner)
 
