@@ -21,6 +21,7 @@ import (
 //
 //   - A failing service, a drained member, and a process that is proven gone are left out.
 //   - So is an offer of a leased service by a standby or an earlier holder; see [Service.Token].
+//   - So is a loopback address of another machine, which would lead to some other server here.
 //   - So is a member that does not answer this node's pings, as long as another endpoint of the
 //     service does.
 //   - So is a suspect that two members accuse, as long as half of the endpoints remain.

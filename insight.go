@@ -82,6 +82,11 @@ func (i nodeInsight) EndpointsVersion() insight.EndpointsVersion {
 
 func (i nodeInsight) NextEndpoints() <-chan struct{} { return i.node.members.resolved.changed.Next() }
 
+func (i nodeInsight) IsForeignLoopback(offered, member netip.AddrPort) bool {
+	members := i.node.members
+	return members.services.of(members.view()).isForeignLoopback(offered, member)
+}
+
 func (i nodeInsight) Usable(service string) (addrs []netip.AddrPort) {
 	members := i.node.members
 	for _, e := range members.services.of(members.view()).usable(service) {

@@ -11,7 +11,10 @@ import (
 
 // A serviceCache caches the service index of the most recently queried view. It is safe for
 // concurrent use.
-type serviceCache struct{ latest atomic.Pointer[serviceIndex] }
+type serviceCache struct {
+	latest      atomic.Pointer[serviceIndex]
+	usesSockets bool // It has the result of [usesSockets], and is set before the node starts.
+}
 
 // of returns the index of a view. It decodes only the members that have changed since the latest
 // index.
@@ -27,6 +30,8 @@ func (c *serviceCache) of(v *view) *serviceIndex {
 		pages:   mapPages(v, latest.view, latest.pages, latest.nextPage),
 		census:  sync.OnceValue(v.census),
 		holders: sync.OnceValue(v.holders),
+
+		usesSockets: c.usesSockets,
 	}
 	c.latest.Store(x)
 	return x
@@ -40,6 +45,8 @@ type serviceIndex struct {
 	byName  sync.Map       // It maps NAME and LABEL.NAME to their *offers.
 	census  func() catalog.Census
 	holders func() map[string][]catalog.Member
+
+	usesSockets bool
 }
 
 // nextPage indexes a page of a later view, and reuses the instances of the members that x has
@@ -82,7 +89,10 @@ func (x *serviceIndex) offersOf(name string) *offers {
 	}
 	v := x.view
 	o := &offers{parts: parts, places: places}
-	o.healthy = sync.OnceValue(o.sortHealthy)
+	o.healthy = sync.OnceValue(func() []Endpoint {
+		isForeign := func(e Endpoint) bool { return x.isForeignLoopback(e.Addr, e.member.Addr()) }
+		return slices.DeleteFunc(o.sortHealthy(), isForeign)
+	})
 	o.usable = sync.OnceValue(o.findUsable)
 	o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
 	stored, _ := x.byName.LoadOrStore(name, o)

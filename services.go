@@ -18,7 +18,7 @@ type Service struct {
 	// Name is one DNS label in lower case, of at most 62 bytes.
 	Name string
 	// Addr is where the service listens. An unspecified or missing IP stands for that of the
-	// member.
+	// member. Callers on other machines skip a loopback address.
 	Addr netip.AddrPort
 	// Failure says why the service cannot take work, in at most 200 bytes. It is empty if it can.
 	Failure string

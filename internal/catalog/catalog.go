@@ -16,6 +16,7 @@
 //     of which nobody answers.
 //   - E7. An earlier holder of a service's lease is not an endpoint, and neither is a standby
 //     beside the present holder.
+//   - E8. A loopback address is an endpoint only for callers on its member's machine.
 package catalog
 
 import (

@@ -40,6 +40,9 @@ type Node interface {
 	// NextEndpoints returns a channel that is closed when the node's pings may have changed its
 	// endpoints, which causes no event.
 	NextEndpoints() <-chan struct{}
+	// IsForeignLoopback reports whether the node skips an address that a member offers, because it
+	// is the loopback address of another machine.
+	IsForeignLoopback(offered, member netip.AddrPort) bool
 	// Usable returns the addresses of a service that are usable by the member list alone, sorted.
 	Usable(service string) []netip.AddrPort
 	// Fence returns the fence that the node applies to the offers of a service.

@@ -68,6 +68,7 @@ type Node struct {
 // A Status is the state of a [Transport]. Its texts are empty where all is well.
 type Status struct {
 	Kind      Kind
+	IsSocket  bool      // The connections are those of the system.
 	Expiry    time.Time // of our certificate, or of one above it
 	IsOverdue bool      // that certificate should have been renewed by now
 

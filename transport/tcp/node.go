@@ -31,6 +31,10 @@ func (s nodeSide) AreHandshakesSlow() bool {
 func (s nodeSide) Status() tcplink.Status {
 	t := s.t
 	status := tcplink.Status{Kind: t.kind(), Dropped: t.dropped.Load(), Refused: t.refused.Load()}
+	switch t.network.(type) {
+	case port, sharedPort:
+		status.IsSocket = true
+	}
 	conns, shortage := t.peers.status()
 	status.Conns = conns
 	status.Connections = concern.Connections.With(shortage)

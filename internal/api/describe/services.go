@@ -107,6 +107,11 @@ func Resolved(node insight.Node, offers []client.Service, sets map[string]selkie
 			continue
 		}
 		offers[i].Stale = false
+		if o.Usable && o.Addr.Addr().IsLoopback() && node.IsForeignLoopback(o.Addr, o.MemberAddr) {
+			offers[i].Usable = false
+			offers[i].Reason = foreignLoopback
+			continue
+		}
 		if why := whyLeftOut(o, fences[o.Name], set); why != "" {
 			offers[i].Avoided = o.Usable
 			offers[i].Reason = why
@@ -114,6 +119,9 @@ func Resolved(node insight.Node, offers []client.Service, sets map[string]selkie
 	}
 	return offers
 }
+
+// foreignLoopback is the reason why rule E8 keeps an offer from being an endpoint.
+const foreignLoopback = "its address is the loopback of another machine"
 
 // These are the reasons why a lease keeps an offer from being an endpoint.
 const (
