@@ -83,6 +83,7 @@ var valueNames = map[string]string{
 	"on-event": "COMMAND", "on-query": "COMMAND", "service": "NAME=PORT", "check": "NAME=TARGET", "status": "STATES",
 	"name": "NAME", "tag": "KEY=VALUE", "check-option": "NAME.KEY=VALUE", "metrics-token-file": "FILE", "voters": "NAMES",
 	"app-token-file": "FILE", "read-token-file": "FILE", "admin-tls-ca": "FILE", "admin-tls-cert": "FILE", "admin-tls-key": "FILE",
+	"forwarded-port": "PORT",
 }
 
 const valueAnnotation = "value"

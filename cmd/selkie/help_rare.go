@@ -18,7 +18,7 @@ var (
 	rareAgentFlags = []string{
 		"strict-bootstrap", "transport", "max-packet", "wire",
 		"tls-cert", "tls-key", "tls-ca", "tls-peer", settings.ReadableFlag,
-		"check-interval", "check-option", "dns-domain", "dns-public", "lease-ttl",
+		"check-interval", "check-option", "forwarded-port", "dns-domain", "dns-public", "lease-ttl",
 		"longest-pause", "restart-grace", "ignore-refusals", "probe-period", "probe-rtt", "suspicion",
 		"admin-tls-cert", "admin-tls-key", "log-changes",
 	}

@@ -50,9 +50,10 @@ const settingsTopic = `Every setting of 'selkie agent' is a flag, and can also b
 Flags override environment variables, which override the file. The agent warns of each
 setting that is overridden.
 
-SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK, SELKIE_CHECK_OPTION, SELKIE_TLS_PEER
-and SELKIE_VOTERS take comma-separated values. In the file, join, service, check,
-check-option, tls-peer, voters and on-event are lists, and tags are a table, [tags].`
+SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK, SELKIE_CHECK_OPTION,
+SELKIE_FORWARDED_PORT, SELKIE_TLS_PEER and SELKIE_VOTERS take comma-separated values. In the
+file, join, service, check, check-option, forwarded-port, tls-peer, voters and on-event are
+lists, and tags are a table, [tags].`
 
 const seedsTopic = `A seed is a member through which an agent joins the cluster. The agent contacts its seeds
 until one answers, and every few minutes after that. --join can be repeated, and takes:
@@ -78,6 +79,10 @@ unhealthy until its first success. After that, two failures in a row mark it unh
 and two successes healthy. A result that contradicts its state is checked again within two
 seconds. Other members see only a short reason for a failure; output and response bodies go
 to the log.
+
+On Linux, a service is also unusable if its server listens only on loopback or at another
+address, or if it has no health check and has stopped listening. --forwarded-port exempts a
+port whose callers a firewall or a proxy passes on.
 
 --check-option web.KEY=VALUE changes the checks of a service, or with web:8080.KEY one:
 

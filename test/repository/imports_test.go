@@ -85,7 +85,7 @@ const agentDir = "cmd/selkie/internal/agent"
 // import the agent.
 var agentParts = []string{
 	"systemd", "shell", "metrics", "logtap", "disk", "history", "tagstore", "seeds", "keyring", "tokens", "endpoints",
-	"handlers", "healthcheck", "services", "leases", "restart", "settings",
+	"handlers", "healthcheck", "ports", "services", "leases", "restart", "settings",
 }
 
 // agentPartOf returns the index in agentParts of the package that a directory belongs to, or -1.

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -27,6 +28,8 @@ type offerer interface {
 // is safe for concurrent use.
 type announcer struct {
 	log *slog.Logger
+	// changed gets a value when a source has new services.
+	changed chan struct{}
 
 	mu        sync.Mutex
 	node      offerer // node is nil before the node has started, and after detach.
@@ -37,6 +40,8 @@ type announcer struct {
 	claimed   []string                // Recent requests for leases named these services, so they can be drained in advance.
 	announced []selkie.Service
 	isPartial bool // Some services did not fit into the tags.
+
+	unreachable map[instanceKey]string // It says why callers cannot connect to an instance.
 }
 
 // A source is where services come from. If several sources have the same instance, the first wins,
@@ -52,7 +57,7 @@ const (
 )
 
 func newAnnouncer(drains map[string]string, log *slog.Logger) *announcer {
-	a := &announcer{log: log, drains: make(map[string]string)}
+	a := &announcer{log: log, changed: make(chan struct{}, 1), drains: make(map[string]string)}
 	maps.Copy(a.drains, drains)
 	return a
 }
@@ -99,6 +104,7 @@ func (a *announcer) replaceLocked(from source, services []selkie.Service) error 
 		return err
 	}
 	a.isPartial = false
+	chans.Signal(a.changed)
 	return nil
 }
 
@@ -109,7 +115,29 @@ func (a *announcer) update(from source, services []selkie.Service) (isWhole bool
 	defer a.mu.Unlock()
 	a.sources[from] = services
 	a.publishWhatFits()
+	chans.Signal(a.changed)
 	return !a.isPartial
+}
+
+// setUnreachable replaces the failures of the instances to which callers cannot connect. Each
+// applies unless its instance has another failure.
+func (a *announcer) setUnreachable(failures map[instanceKey]string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !maps.Equal(failures, a.unreachable) {
+		a.unreachable = failures
+		a.publishWhatFits()
+	}
+}
+
+// instances returns the instances of all sources. One that is in several appears for each.
+func (a *announcer) instances() (all []instanceKey) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, s := range slices.Concat(a.sources[:]...) {
+		all = append(all, keyOf(s))
+	}
+	return all
 }
 
 // drain drains all instances of a service, including later ones.
@@ -276,6 +304,7 @@ func (a *announcer) merged() (all []selkie.Service) {
 		case bound != unbound || a.followers[keyOf(s)]:
 			continue
 		}
+		s.Failure = cmp.Or(s.Failure, a.unreachable[keyOf(s)])
 		if reason, isDrained := a.drains[s.Name]; isDrained {
 			s.Failure = servicetag.DrainFailure(reason)
 		}

@@ -7,6 +7,9 @@
 // timer. A write of a drain's file has a goroutine too, which outlives its request if the disk
 // hangs. Only Close waits for the commands of the checks.
 //
-// The configured set, the registry and the drainers each have a mutex, and call the announcer while
-// they hold it. The announcer merges them, and calls only the node.
+// One more goroutine watches the ports of all instances, and withholds those to which callers
+// cannot connect.
+//
+// The configured set, the registry, the watcher of the ports and the drainers each have a mutex,
+// and call the announcer while they hold it. The announcer merges them, and calls only the node.
 package services

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/healthcheck"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/ports"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 )
@@ -20,15 +21,21 @@ type Config struct {
 	Drains  map[string]string // Drains has the result of [ReadServiceDrains].
 	// RunCheck runs a health check once, on the goroutine of its instance.
 	RunCheck func(healthcheck.Check, context.Context) healthcheck.Result
-	Log      *slog.Logger
+	// Ports says which servers callers can connect to. If it is nil, no port is watched.
+	Ports ports.System
+	// ForwardedPorts are not watched, because callers reach their servers in another way.
+	ForwardedPorts []uint16
+	Log            *slog.Logger
 }
 
 // A Manager has the services and the drains of an agent.
 type Manager struct {
 	log            *slog.Logger
+	self           netip.Addr // self is the IP address with which the node starts.
 	announcer      *announcer
 	set            *serviceSet
 	registry       *registry
+	ports          *portWatcher
 	drainer        *drainer
 	serviceDrainer *serviceDrainer
 	node           *selkie.Node // node is nil until Attach.
@@ -42,9 +49,11 @@ func New(cfg Config) *Manager {
 	file := newDrainFile(cfg.DataDir)
 	return &Manager{
 		log:            cfg.Log,
+		self:           cfg.Self,
 		announcer:      announcer,
 		set:            set,
 		registry:       newRegistry(announcer, cfg.Self, cfg.Log),
+		ports:          newPortWatcher(announcer, set.checked, cfg),
 		drainer:        &drainer{file: file, recheck: set.recheck, stopOffers: announcer.detach, log: cfg.Log},
 		serviceDrainer: &serviceDrainer{announcer: announcer, file: file, recheck: set.recheckNamed, log: cfg.Log},
 	}
@@ -55,6 +64,10 @@ func New(cfg Config) *Manager {
 func (m *Manager) Configure(offers Offers, interval time.Duration) error {
 	return m.set.configure(offers, interval)
 }
+
+// LookAtPorts finds the instances to which callers cannot connect, so that the node does not start
+// with them. It must follow [Manager.Restore]. After [Manager.Attach], the manager looks by itself.
+func (m *Manager) LookAtPorts() { m.ports.look(context.Background(), m.self) }
 
 // AddTo returns the tags with which a node of some name should start: its own, and those of the
 // services if they fit.
@@ -68,6 +81,7 @@ func (m *Manager) Attach(node *selkie.Node) {
 	m.node = node
 	m.drainer.node = node
 	m.announcer.attach(node)
+	m.ports.start(func() netip.Addr { return node.Self().Addr().Addr() })
 }
 
 // All returns what the agent means to offer, even if the node does not announce it.
@@ -87,9 +101,10 @@ func (m *Manager) Drainer() server.Drainer { return m.drainer }
 // DrainToEnd drains the agent until the process ends. That is not saved, and moves no lease.
 func (m *Manager) DrainToEnd() error { return m.drainer.drainToEnd() }
 
-// Close stops the timers and the health checks, and waits for their commands. The services remain
-// announced. It may be called again.
+// Close stops the timers, the watch of the ports and the health checks, and waits for their
+// commands. The services remain announced. It may be called again.
 func (m *Manager) Close() {
+	m.ports.close()
 	m.set.close()
 	m.registry.close()
 }

@@ -16,11 +16,19 @@ type Saved struct {
 	Failure    string  `json:"failure,omitempty"`
 	TTLSeconds float64 `json:"ttl_seconds,omitempty"`
 	Labels     string  `json:"labels,omitempty"`
+	// HasListened says that the server is known to use TCP at its port.
+	HasListened bool `json:"has_listened,omitempty"`
 }
 
 // SavedOf returns the saved form of an instance. ttl is zero unless it was registered.
 func SavedOf(s selkie.Service, ttl time.Duration) Saved {
-	return Saved{s.Name, servicetag.Format(s.Addr, ""), s.Failure, ttl.Seconds(), s.Labels}
+	return Saved{
+		Name:       s.Name,
+		Addr:       servicetag.Format(s.Addr, ""),
+		Failure:    s.Failure,
+		TTLSeconds: ttl.Seconds(),
+		Labels:     s.Labels,
+	}
 }
 
 // Service returns the instance, and reports whether it is valid.
@@ -34,7 +42,17 @@ func (m *Manager) Save() (ofSettings, ofRegistry []Saved) {
 	for _, s := range m.announcer.servicesOf(configured) {
 		ofSettings = append(ofSettings, SavedOf(s, 0))
 	}
-	return ofSettings, m.registry.saved()
+	return m.withPorts(ofSettings), m.withPorts(m.registry.saved())
+}
+
+// withPorts adds what is known about their ports to some instances, and returns them.
+func (m *Manager) withPorts(all []Saved) []Saved {
+	for i, saved := range all {
+		if s, ok := saved.Service(); ok {
+			all[i].HasListened = m.ports.hasListened(keyOf(s))
+		}
+	}
+	return all
 }
 
 // Inherit gives the configured instances their state from before a restart. It must precede the
@@ -43,6 +61,7 @@ func (m *Manager) Inherit(ofSettings []Saved) {
 	for _, saved := range ofSettings {
 		if s, ok := saved.Service(); ok {
 			m.set.inherit(s)
+			m.ports.inherit(keyOf(s), saved.HasListened)
 		}
 	}
 }
@@ -52,6 +71,7 @@ func (m *Manager) Inherit(ofSettings []Saved) {
 func (m *Manager) Restore(ofRegistry []Saved) {
 	for _, saved := range ofRegistry {
 		if s, ok := saved.Service(); ok {
+			m.ports.inherit(keyOf(s), saved.HasListened)
 			if err := m.registry.register(s, min(time.Duration(saved.TTLSeconds*float64(time.Second)), api.MaxTTL)); err != nil {
 				m.log.Warn("an instance from before the restart is not registered again", "service", s.Name, "error", err)
 			}

@@ -297,6 +297,17 @@ func (s *serviceSet) recheckNamed(name string) {
 	s.publish()
 }
 
+// checked returns the instances that have a health check.
+func (s *serviceSet) checked() map[instanceKey]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	checked := make(map[instanceKey]bool)
+	for _, service := range s.services {
+		checked[keyOf(service.announced())] = service.check != (healthcheck.Check{})
+	}
+	return checked
+}
+
 func (s *serviceSet) failures() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -233,7 +233,8 @@ func flagValues(flag *pflag.Flag, value *unstable.Node) (values []string, ok boo
 			return []string{text}, true
 		}
 		for it := value.Children(); it.Next(); {
-			if it.Node().Kind != unstable.String {
+			isPort := flag.Name == "forwarded-port" && it.Node().Kind == unstable.Integer
+			if it.Node().Kind != unstable.String && !isPort {
 				return nil, false
 			}
 			values = append(values, string(it.Node().Data))

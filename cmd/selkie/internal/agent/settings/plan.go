@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/endpoints"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/healthcheck"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/keyring"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/ports"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/services"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/tokens"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
@@ -29,6 +30,7 @@ type Plan struct {
 	bind, advertised netip.AddrPort
 	dns              netip.AddrPort // dns is zero without --dns.
 	offers           services.Offers
+	forwardedPorts   []uint16
 	drainedServices  map[string]string // drainedServices has the reasons of the saved drains, and is nil at a reload.
 	group            leader.Config     // group lacks its logger.
 
@@ -89,11 +91,13 @@ func (p *Plan) Handlers() (onEvent []string, onQuery string) { return p.set.onEv
 // Services returns what the manager of the services needs at the start.
 func (p *Plan) Services(log *slog.Logger) services.Config {
 	return services.Config{
-		Self:     p.advertised.Addr(),
-		DataDir:  p.set.dataDir,
-		Drains:   p.drainedServices,
-		RunCheck: healthcheck.Check.Run,
-		Log:      log,
+		Self:           p.advertised.Addr(),
+		DataDir:        p.set.dataDir,
+		Drains:         p.drainedServices,
+		RunCheck:       healthcheck.Check.Run,
+		Ports:          ports.Kernel{},
+		ForwardedPorts: p.forwardedPorts,
+		Log:            log,
 	}
 }
 

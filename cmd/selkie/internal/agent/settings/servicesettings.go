@@ -3,6 +3,7 @@ package settings
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,8 +28,23 @@ func (v *validator) services(_ context.Context, p *Plan) (err error) {
 	if err := services.AddCheckOptions(p.offers, s.checkOptions); err != nil {
 		return exit.Errorf(exit.Usage, "%s %w", s.Called("check-option"), err)
 	}
+	if p.forwardedPorts, err = parsePorts(s.forwardedPorts); err != nil {
+		return exit.Errorf(exit.Usage, "%s %w", s.Called("forwarded-port"), err)
+	}
 	v.warnOfServices(p)
 	return nil
+}
+
+// parsePorts reads port numbers. The caller prefixes any error with the setting's name.
+func parsePorts(values []string) (all []uint16, err error) {
+	for _, value := range values {
+		port, err := strconv.ParseUint(input.Trim(value), 10, 16)
+		if err != nil || port == 0 {
+			return nil, fmt.Errorf("%.80q is not a port from 1 to 65535", value)
+		}
+		all = append(all, uint16(port))
+	}
+	return all, nil
 }
 
 // warnOfServices warns of services and checks that are valid, but probably not what was meant.

@@ -52,9 +52,26 @@ service = "shop"`},
 	}
 }
 
+func TestForwardedPortsAreTheSameFromEverySource(t *testing.T) {
+	for source, c := range map[string]struct {
+		args, file string
+		env        map[string]string
+	}{
+		"flags":     {args: "--forwarded-port 80 --forwarded-port 5432"},
+		"variables": {env: map[string]string{"SELKIE_FORWARDED_PORT": "80, 5432"}},
+		"file":      {file: `forwarded-port = [80, "5432"]`},
+	} {
+		p, err := planOf(t, c.args, c.env, c.file)
+		assert.Must(t, err)
+		assert.Equal(t, source, p.Services(nil).ForwardedPorts, []uint16{80, 5432})
+	}
+}
+
 func TestWrongServiceOrCheckIsRefusedWithItsSetting(t *testing.T) {
 	const web = "--service web=80 "
 	for args, want := range map[string]string{
+		"--forwarded-port 0":                       `--forwarded-port "0" is not a port`,
+		"--forwarded-port 65536":                   `--forwarded-port "65536" is not a port`,
 		"--service web":                            `--service "web" is not NAME=PORT`,
 		"--service Web=80":                         `--service "Web" is not a valid service name`,
 		"--service =80":                            `--service "" is not a valid service name`,

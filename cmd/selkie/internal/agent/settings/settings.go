@@ -41,6 +41,7 @@ type Settings struct {
 	leaveTimeout                      time.Duration
 	timing                            timing
 	services, checks, checkOptions    []string
+	forwardedPorts                    []string
 	checkInterval, drainTime          time.Duration
 	dns                               dnsSettings
 	leases                            leaseSettings
@@ -91,6 +92,7 @@ func newSettings() *Settings {
 	f.StringArrayVar(&s.checks, "check", nil, "health check of a service; repeatable; see 'selkie help health-checks'")
 	f.StringArrayVar(&s.checkOptions, "check-option", nil, "option of a health check, such as web.timeout=5s; repeatable")
 	f.DurationVar(&s.checkInterval, "check-interval", 2*time.Second, "default interval and timeout of health checks")
+	f.StringArrayVar(&s.forwardedPorts, "forwarded-port", nil, "port whose services stay listed without a listener, because a firewall or a proxy passes callers on; repeatable")
 	f.DurationVar(&s.drainTime, "drain-time", 0, "how long to stay drained after SIGTERM or SIGINT before leaving")
 	s.dns.on(f)
 	s.leases.on(f)

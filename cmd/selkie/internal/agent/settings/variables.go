@@ -44,7 +44,7 @@ func (l *layer) readVariable(flag, value string) []string {
 		value = trimmed
 	case flag == "join":
 		return l.splitJoins(unquoted)
-	case flag == "service" || flag == "check-option" || flag == "tls-peer" || flag == "voters":
+	case flag == "service" || flag == "check-option" || flag == "forwarded-port" || flag == "tls-peer" || flag == "voters":
 		return splitServices(input.Bare(value))
 	case flag == "check":
 		return splitChecks(unquoted)

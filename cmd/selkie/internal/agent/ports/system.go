@@ -1,0 +1,52 @@
+package ports
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"syscall"
+	"time"
+)
+
+// A System is the machine whose ports are watched. Any goroutine may call it.
+type System interface {
+	// Sockets returns the sockets at some ports. The error is [errors.ErrUnsupported] on a system
+	// that is never asked.
+	Sockets(wanted map[uint16]bool) (Table, error)
+	// Connect opens a TCP connection and closes it, if the address is one of this machine.
+	Connect(ctx context.Context, to netip.AddrPort) Answer
+}
+
+// An Answer is the result of a test connection.
+type Answer uint8
+
+// A test connection has one of these results.
+const (
+	Unknown  Answer = iota // The address is not one of this machine, or the attempt has not ended.
+	Refused                // Nothing listens, and no rule of the firewall leads to a server.
+	Accepted               // A server has taken the connection.
+)
+
+// connectTimeout is ample for a connection that stays in the machine.
+const connectTimeout = 500 * time.Millisecond
+
+// Kernel is the [System] on which the process runs.
+type Kernel struct{}
+
+// Connect implements [System].
+func (Kernel) Connect(ctx context.Context, to netip.AddrPort) Answer {
+	if !isLocal(to.Addr()) {
+		return Unknown
+	}
+	dialer := net.Dialer{Timeout: connectTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", to.String())
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return Refused
+	case err != nil:
+		return Unknown
+	}
+	conn.Close()
+	return Accepted
+}
