@@ -48,8 +48,8 @@ func hasUDPSocket(transport Transport) bool {
 // isUnprotected reports whether a node has sockets of the system, and neither keys nor TLS. A
 // transport in memory reaches nobody, and one of the program may have its own protection.
 func (c *Config) isUnprotected(transport Transport) bool {
-	status := connections{tcplink.Of(transport)}.status()
-	return len(c.Keys) == 0 && status.Kind != tcplink.TLS && (status.IsSocket || hasUDPSocket(transport))
+	hasTLS := connections{tcplink.Of(transport)}.status().Kind == tcplink.TLS
+	return len(c.Keys) == 0 && !hasTLS && usesSockets(transport)
 }
 
 // checkExposure refuses a transport through which other machines could join without a secret.
