@@ -3,7 +3,7 @@
 set -e
 getent passwd selkie >/dev/null ||
 	useradd --system --user-group --home-dir /var/lib/selkie --shell /usr/sbin/nologin selkie
-# This group is for the users of jobs, who may read the app token but no other secret of the agent.
+# This group is for the users of jobs, who may use the app socket but read no secret of the agent.
 getent group selkie-app >/dev/null || groupadd --system selkie-app
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload

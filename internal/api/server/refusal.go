@@ -35,6 +35,10 @@ func (g *guard) refuseToken(w http.ResponseWriter, r *http.Request) {
 
 func (g *guard) refuseRole(w http.ResponseWriter, r *http.Request, role, needed Role) {
 	g.report(RefusalForbidden, r)
+	if isFromAppSocket(r) {
+		Refuse(w, http.StatusForbidden, fmt.Sprintf("this socket has only the %v role, and the request needs the %v role: repeat the command with sudo", role, needed))
+		return
+	}
 	has := fmt.Sprintf("has only the %v role", role)
 	if role == RoleMetrics {
 		has = "can only read /metrics and /discovery"

@@ -137,6 +137,9 @@ func TestEveryWayToAHandlerGivesAnAdmission(t *testing.T) {
 		}{
 			{"the socket", guarded.Trusted(), "", "admin, trusted: true"},
 			{"the socket with a lesser token", guarded.Trusted(), "read", "admin, trusted: true"},
+			{"the app socket", guarded.ForApps(), "", "app, trusted: false"},
+			{"the app socket with the admin token", guarded.ForApps(), "admin", "app, trusted: false"},
+			{"the app socket without tokens", New(n, Config{Routes: routes}).ForApps(), "", "app, trusted: false"},
 			{"the read token", guarded, "read", "read, trusted: false"},
 			{"the admin token", guarded, "admin", "admin, trusted: false"},
 			{"a program with a token", New(n, Config{Token: "secret", Routes: routes}), "secret", "admin, trusted: false"},

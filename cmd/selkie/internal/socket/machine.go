@@ -182,7 +182,8 @@ type SearchResult struct {
 func Search(name string) SearchResult { return thisMachine().look(name) }
 
 // look finds the agents by the name of their sockets, which may be a pattern. It returns those of
-// the first directory that has any. If there is none, root also finds the agents of other users.
+// the first directory that has any. If there is none, root also finds the agents of other users,
+// and any other user finds the app socket.
 func (m machine) look(name string) SearchResult {
 	var s SearchResult
 	for _, dir := range m.dirs() {
@@ -200,6 +201,7 @@ func (m machine) look(name string) SearchResult {
 		s.Looked = append(s.Looked, dir)
 	}
 	if m.user != 0 {
+		s.Agents = m.appSockets(name)
 		return s
 	}
 	for _, pattern := range m.others() {

@@ -14,10 +14,7 @@ func leaseSection(heading string) recipe.Section {
 }
 
 var (
-	jobAccess     = leaseSection("3. Give the job a user and an app token")
-	writeAppToken = jobAccess.Block(0)
-	jobSettings   = jobAccess.Block(1)
-	createJobUser = jobAccess.Block(2)
+	createJobUser = leaseSection("3. Give the job a user").Block(0)
 	crontab       = leaseSection("From cron").Block(0)
 	floatingIP    = recipe.Section{Page: "docs/reference/leases.md", Heading: "An address without a health check"}.Block(0)
 )
@@ -32,7 +29,7 @@ func wantConfinedJob(t *testing.T, run func(script string) string) {
 	for command, want := range map[string]string{
 		"cat /etc/selkie/key":                        "permission denied",
 		"cat /run/credentials/selkie.service/key":    "permission denied",
-		"touch /etc/selkie/app-token":                "permission denied",
+		"touch /run/selkie-app/1.sock":               "permission denied",
 		"selkie leave --admin /run/selkie/7946.sock": "permission denied",
 		"selkie leave":                               "admin role",
 	} {
@@ -40,6 +37,10 @@ func wantConfinedJob(t *testing.T, run func(script string) string) {
 		if !strings.Contains(strings.ToLower(said), want) || !strings.Contains(said, "failed") {
 			t.Errorf("as the job, %q prints %q, want a failure with %q", command, said, want)
 		}
+	}
+	const asStranger = "setpriv --reuid 65534 --regid 65534 --clear-groups "
+	if said := run(asStranger + "selkie members --admin /run/selkie-app/7946.sock 2>&1 || true"); !strings.Contains(said, "permission denied") {
+		t.Errorf("a user outside the group gets %q", said)
 	}
 }
 

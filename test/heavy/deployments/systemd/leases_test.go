@@ -32,16 +32,17 @@ func (c container) install() {
 	c.run(recipe.Read(c.t, "deploy/package/postinstall.sh"))
 	c.run(createJobUser.Text(c.t))
 	c.run("mkdir -m 0755 /etc/selkie; selkie keygen /etc/selkie/key; install -o report /dev/null /var/tmp/runs")
-	c.run(writeAppToken.Text(c.t))
 	c.write("/usr/local/bin/report-scheduler", "0755", recipe.Job("cat >>/var/tmp/runs"))
-	c.write("/etc/selkie/agent.toml", "0644", jobSettings.Text(c.t)+`join = ["127.0.0.1:7946", "127.0.0.2:7946"]
+	c.write("/etc/selkie/agent.toml", "0644", `join = ["127.0.0.1:7946", "127.0.0.2:7946"]
 voters = ["web-1", "web-2", "web-3"]`)
 	for i, name := range []string{"selkie", "selkie-2", "selkie-3"} {
 		unit := recipe.Read(c.t, "deploy/selkie.service")
 		settings := fmt.Sprintf("[Service]\nEnvironment=SELKIE_NAME=web-%d SELKIE_BIND=127.0.0.%[1]d", i+1)
 		if i > 0 {
 			unit = strings.ReplaceAll(unit, "Directory=selkie", "Directory="+name)
-			settings += fmt.Sprintf(" SELKIE_ADMIN=http://127.0.0.%d:7947", i+1)
+			unit = strings.ReplaceAll(unit, "ReadWritePaths=-/run/selkie-app", "BindPaths=/run/"+name+"-app:/run/selkie-app")
+			settings += " SELKIE_ADMIN=/run/" + name + "/7946.sock\nExecStartPre="
+			c.run("install -d -m 2750 -o selkie -g selkie-app /run/" + name + "-app")
 		}
 		c.write(units+name+".service", "0644", unit)
 		c.write(units+name+".service.d/machine.conf", "0644", settings)
@@ -49,7 +50,7 @@ voters = ["web-1", "web-2", "web-3"]`)
 	c.write(units+"report.service", "0644", jobUnit.Text(c.t))
 	c.write(units+"report.service.d/machine.conf", "0644", "[Service]\nEnvironment=PLACE=web-1")
 	c.write(units+"rival.service", "0644", strings.ReplaceAll(jobUnit.Text(c.t), "selkie.service", "selkie-2.service"))
-	c.write(units+"rival.service.d/machine.conf", "0644", "[Service]\nEnvironment=PLACE=web-2 SELKIE_ADMIN=http://127.0.0.2:7947")
+	c.write(units+"rival.service.d/machine.conf", "0644", "[Service]\nEnvironment=PLACE=web-2 SELKIE_ADMIN=/run/selkie-2-app/7946.sock")
 	c.run("systemctl enable selkie selkie-2 selkie-3 report")
 }
 
@@ -75,11 +76,6 @@ func TestUnitOfAJobUnderALease(t *testing.T) {
 
 	t.Log("a restart of the agent keeps the job running")
 	c.wantUninterruptedJob("systemctl restart selkie")
-
-	t.Log("a change of the token keeps the job running")
-	c.run("cp /etc/selkie/app-token /etc/selkie/old-token")
-	c.wantUninterruptedJob(writeAppToken.Text(t))
-	c.wantMatch(c.run("! selkie members --admin http://127.0.0.1:7947 --admin-token-file /etc/selkie/old-token 2>&1"), "token is wrong")
 
 	t.Log("the job's user has neither the key nor control, but can follow the other recipes")
 	wantConfinedJob(t, c.run)

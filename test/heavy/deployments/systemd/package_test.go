@@ -165,3 +165,11 @@ func TestTLSNeedsNoKeyAndNoChangeOfTheUnit(t *testing.T) {
 	c.wantMatch(c.follow(checkCommand), "valid\nexit code 0$")
 	c.wantMatch(c.run("systemctl start selkie; selkie info"), "certificate +expires")
 }
+
+func TestAgentStartsWithoutTheGroupOfJobs(t *testing.T) {
+	c := newContainer(t)
+	c.installPackage("new")
+	c.configure("")
+	c.run("groupdel selkie-app; rm -rf /run/selkie-app; selkie keygen /etc/selkie/key; systemctl start selkie; selkie members")
+	c.run("test ! -e /run/selkie-app/7946.sock")
+}

@@ -21,6 +21,7 @@ import (
 const (
 	noEndpointWarning = "there is no admin endpoint, so commands cannot reach this agent"
 	noSocketWarning   = "the default socket cannot be opened, so commands reach this agent only over HTTP"
+	noAppWarning      = "the app socket cannot be opened, so jobs of other users cannot reach this agent through it"
 )
 
 // A Config says where the admin API listens.
@@ -34,21 +35,37 @@ type Config struct {
 	IsFromEnvironment bool
 	// Pair is the certificate of an HTTPS endpoint, and is nil for any other.
 	Pair *admintls.Pair
+	// AppDir is the directory for a socket with the app role, or is empty.
+	AppDir string
 }
 
-// Listeners are the listeners of the admin API. Either or both may be nil.
+// Listeners are the listeners of the admin API. Each may be nil.
 type Listeners struct {
 	http, unix net.Listener
+	app        net.Listener    // app gives the app role to a group.
 	named      socket.Endpoint // named is the endpoint of --admin, or else the default socket.
 	socket     socket.Endpoint
 
 	certificate *admintls.Keeper // certificate is nil without HTTPS.
 }
 
-// Open opens the endpoint of --admin and, unless that is a Unix socket, the default socket for
-// the node's port. It only logs a warning if no directory can hold the default socket, because the
-// agent is a useful member without it.
-func Open(ctx context.Context, cfg Config, port uint16, log *slog.Logger) (e Listeners, err error) {
+// Open opens the endpoints of the API for a node's port. It only logs a warning if it cannot open
+// the app socket, because the agent is a useful member without it.
+func Open(ctx context.Context, cfg Config, port uint16, log *slog.Logger) (Listeners, error) {
+	e, err := openAdmin(ctx, cfg, port, log)
+	if err != nil || cfg.AppDir == "" {
+		return e, err
+	}
+	at := socket.Endpoint{Network: "unix", Addr: filepath.Join(cfg.AppDir, socket.Name(port))}
+	if e.app, err = at.ListenForGroup(ctx); err != nil {
+		log.Warn(noAppWarning, "socket", at.String(), "error", err)
+	}
+	return e, nil
+}
+
+// openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for
+// the node's port. It only logs a warning if no directory can hold the default socket.
+func openAdmin(ctx context.Context, cfg Config, port uint16, log *slog.Logger) (e Listeners, err error) {
 	if cfg.Admin.Network == "tcp" {
 		return openHTTP(ctx, cfg, port, log)
 	}
@@ -144,6 +161,10 @@ func (e Listeners) Serve(s *server.Server, log *slog.Logger) (stop func()) {
 		log.Info("serving", "admin", e.socket.String())
 		stops = append(stops, socket.Serve(e.unix, nil, s.Trusted(), log))
 	}
+	if e.app != nil {
+		log.Info("serving", "app", "unix://"+e.app.Addr().String())
+		stops = append(stops, socket.Serve(e.app, nil, s.ForApps(), log))
+	}
 	return func() {
 		var all sync.WaitGroup
 		for _, stop := range stops {
@@ -155,7 +176,7 @@ func (e Listeners) Serve(s *server.Server, log *slog.Logger) (stop func()) {
 
 // Close closes the listeners.
 func (e Listeners) Close() {
-	for _, l := range []net.Listener{e.http, e.unix} {
+	for _, l := range []net.Listener{e.http, e.unix, e.app} {
 		if l != nil {
 			_ = l.Close() // The listener is closed already, unless the start has failed.
 		}

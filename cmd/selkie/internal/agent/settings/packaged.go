@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/systemd"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/statefile"
 )
 
@@ -43,6 +44,14 @@ func (s *Settings) useUnitFiles(flags layer) {
 		s.dataDir = dir
 		delete(s.given, "data-dir")
 	}
+}
+
+// appDir returns the directory that the unit has made for the app socket, or "".
+func (s *Settings) appDir() string {
+	if !s.isPackaged {
+		return ""
+	}
+	return socket.AppDir()
 }
 
 func isUnitCredential(path string) bool {

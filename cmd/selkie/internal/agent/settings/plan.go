@@ -59,6 +59,7 @@ func (p *Plan) Endpoints() endpoints.Config {
 		SocketName:        p.socketName,
 		IsFromEnvironment: p.set.isFromEnvironment("admin"),
 		Pair:              p.adminPair,
+		AppDir:            p.set.appDir(),
 	}
 }
 

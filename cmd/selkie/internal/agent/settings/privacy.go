@@ -12,13 +12,14 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// A command line or its errors may contain a password. An agent with a read or an app token
-// therefore names only the program in its answers, and leaves the rest to its log.
+// A command line or its errors may contain a password. An agent with a read token, an app token or
+// an app socket therefore names only the program in its answers, and leaves the rest to its log.
 
 // hidesCommands reports whether the settings keep commands private. That lasts until a restart, so
 // a reload that removes a token shows nothing to its last requests.
 func (v *validator) hidesCommands() bool {
-	return v.set.hasTokenFile(server.RoleRead, server.RoleApp) || (v.running != nil && v.running.hidesCommands)
+	hasLesserClients := v.set.hasTokenFile(server.RoleRead, server.RoleApp) || v.set.appDir() != ""
+	return hasLesserClients || (v.running != nil && v.running.hidesCommands)
 }
 
 // commands returns the values of a layer that are commands of handlers or seed sources.
