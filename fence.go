@@ -70,17 +70,31 @@ func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
 	return kept
 }
 
-// holders returns the members that offer each service with its highest token, in any state.
-func (v *view) holders() map[string][]catalog.Member {
-	holders := make(map[string][]catalog.Member)
+// holders returns the offers of each service's highest token.
+func (v *view) holders() map[string]catalog.Holding {
+	holders := make(map[string]catalog.Holding)
 	for m := range v.all() {
 		for name, token := range m.tokens() {
-			if token == v.tokens[name] {
-				holders[name] = append(holders[name], m.facts())
+			if token != v.tokens[name] {
+				continue
 			}
+			holding := holders[name]
+			holding.Members = append(holding.Members, m.facts())
+			holding.Labels = append(holding.Labels, m.leasedLabels(name)...)
+			holders[name] = holding
 		}
 	}
 	return holders
+}
+
+// leasedLabels returns the labels of the member's instances of a service that have a token.
+func (m Member) leasedLabels(service string) (labels []string) {
+	for s := range m.Services() {
+		if s.Name == service && s.Token != 0 {
+			labels = slices.AppendSeq(labels, strings.SplitSeq(s.Labels, ","))
+		}
+	}
+	return labels
 }
 
 // fence returns the fence of the service that NAME or LABEL.NAME selects.
@@ -89,7 +103,8 @@ func (x *serviceIndex) fence(name string, j catalog.Judgement) catalog.Fence {
 	if x.view.tokens[service] == 0 {
 		return catalog.Fence{}
 	}
-	return j.Fence(x.view.tokens[service], x.holders()[service])
+	label := strings.TrimSuffix(strings.TrimSuffix(name, service), ".")
+	return j.Fence(x.view.tokens[service], x.holders()[service], label)
 }
 
 // presentFence is like fence, for a caller that has no judgement.
@@ -106,6 +121,6 @@ func withoutFenced(endpoints []Endpoint, fence catalog.Fence) []Endpoint {
 		return endpoints
 	}
 	return slices.DeleteFunc(slices.Clone(endpoints), func(e Endpoint) bool {
-		return fence.Judge(e.member.Addr(), e.token) != catalog.Admitted
+		return fence.Judge(e.member.Addr(), e.token, e.Labels) != catalog.Admitted
 	})
 }

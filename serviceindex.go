@@ -39,7 +39,7 @@ type serviceIndex struct {
 	pages   []*servicePage // There is one element for each page of the view.
 	byName  sync.Map       // It maps NAME and LABEL.NAME to their *offers.
 	census  func() catalog.Census
-	holders func() map[string][]catalog.Member
+	holders func() map[string]catalog.Holding
 }
 
 // nextPage indexes a page of a later view, and reuses the instances of the members that x has

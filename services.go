@@ -25,8 +25,8 @@ type Service struct {
 	// Token is zero, or the fencing token of the lease to which the service is tied. An offer with
 	// a token stops being an endpoint once the caller has seen a higher token for that service,
 	// whatever has become of the newer offer. While a member that is active or restarting offers
-	// the highest token, the other members' offers without a token are not endpoints either. The
-	// module leader sets it.
+	// the highest token, the other members' offers without a token are not endpoints either, except
+	// for callers who select a label that the offer with the token lacks. The module leader sets it.
 	Token uint64
 	// Labels are up to eight words that are separated by commas, such as "blue,v2". Each has the
 	// form of a Name. Callers select the instances with a label as LABEL.NAME.

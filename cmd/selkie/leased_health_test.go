@@ -54,7 +54,7 @@ func (s *subject) judgements() (health explain.Health, findings []doctor.Finding
 	return health, slices.DeleteFunc(findings, func(f doctor.Finding) bool { return f.Check != "services" })
 }
 
-func TestHealthAndDoctorNameALabelThatALeaseHasEmptied(t *testing.T) {
+func TestHealthAndDoctorCountAReplicaForItsLabelAlone(t *testing.T) {
 	t.Parallel()
 	type offers = []selkie.Service
 	primary := leasedWeb("rw", "")
@@ -67,33 +67,47 @@ func TestHealthAndDoctorNameALabelThatALeaseHasEmptied(t *testing.T) {
 	for name, c := range map[string]struct {
 		holder, other offers
 		level         concern.Level
-		isHidden      bool
 	}{
-		"replica":                  {offers{primary}, offers{replica}, concern.Warning, true},
-		"checks choose the roles":  {offers{primary, idleReplica}, offers{replica}, concern.Warning, true},
-		"another replica fails":    {offers{primary}, offers{replica, labelledWeb(82, "ro", "timeout")}, concern.Warning, true},
-		"no lease":                 {offers{standby}, offers{replica}, concern.OK, false},
-		"no usable replica":        {offers{primary}, offers{idleReplica}, concern.OK, false},
-		"replica on the holder":    {offers{primary, replica}, offers{replica}, concern.OK, false},
-		"same labels":              {offers{primary}, offers{standby}, concern.OK, false},
-		"only zones":               {offers{leasedWeb("", "")}, offers{labelledWeb(80, "", "")}, concern.OK, false},
-		"blue-green":               {offers{leasedWeb("blue,live", ""), green}, offers{blue, green}, concern.OK, false},
-		"blue has stopped":         {offers{leasedWeb("green,live", ""), stoppedBlue}, offers{labelledWeb(80, "green,live", ""), stoppedBlue}, concern.Warning, false},
-		"drained holder":           {offers{leasedWeb("rw", "drained")}, offers{standby}, concern.Outage, false},
-		"failing holder":           {offers{leasedWeb("rw", "timeout")}, offers{standby}, concern.Outage, false},
-		"holder that partly fails": {offers{leasedWeb("rw", "timeout"), replica}, offers{standby}, concern.Warning, false},
+		"replica":                  {offers{primary}, offers{replica}, concern.OK},
+		"checks choose the roles":  {offers{primary, idleReplica}, offers{replica}, concern.OK},
+		"another replica fails":    {offers{primary}, offers{replica, labelledWeb(82, "ro", "timeout")}, concern.Warning},
+		"no lease":                 {offers{standby}, offers{replica}, concern.OK},
+		"no usable replica":        {offers{primary}, offers{idleReplica}, concern.OK},
+		"replica on the holder":    {offers{primary, replica}, offers{replica}, concern.OK},
+		"same labels":              {offers{primary}, offers{standby}, concern.OK},
+		"only zones":               {offers{leasedWeb("", "")}, offers{labelledWeb(80, "", "")}, concern.OK},
+		"blue-green":               {offers{leasedWeb("blue,live", ""), green}, offers{blue, green}, concern.OK},
+		"blue has stopped":         {offers{leasedWeb("green,live", ""), stoppedBlue}, offers{labelledWeb(80, "green,live", ""), stoppedBlue}, concern.Warning},
+		"drained holder":           {offers{leasedWeb("rw", "drained")}, offers{standby}, concern.Outage},
+		"only the replica works":   {offers{leasedWeb("rw", "timeout")}, offers{replica}, concern.Outage},
+		"failing holder":           {offers{leasedWeb("rw", "timeout")}, offers{standby}, concern.Outage},
+		"holder that partly fails": {offers{leasedWeb("rw", "timeout"), replica}, offers{standby}, concern.Warning},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				health, findings := startOffering(t, c.holder, c.other).judgements()
 				assert.Equal(t, "the level", health.Level, c.level)
 				for _, said := range []string{fmt.Sprint(health), fmt.Sprint(findings)} {
-					assert.Equal(t, "the label in "+said, strings.Contains(said, "ro.web is hidden by a lease"), c.isHidden)
-					assert.Equal(t, "the advice in "+said, strings.Contains(said, "separate service name"), c.isHidden)
+					for _, wrong := range []string{"ro.web has no", "hidden"} {
+						assert.Equal(t, wrong+" in "+said, strings.Contains(said, wrong), false)
+					}
 				}
 			})
 		})
 	}
+}
+
+func TestServicesCallsAReplicaNoStandby(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startOffering(t, []selkie.Service{leasedWeb("rw,v2", "")}, []selkie.Service{labelledWeb(81, "ro,v2", "")})
+		_, out, _ := s.runWith("", "services", "--all")
+		assert.Equal(t, "the status in "+out, strings.Contains(out, "usable only for ro.web, because another member holds"), true)
+		_, out, _ = s.runWith("", "services", "web")
+		assert.Equal(t, "the replica in "+out, strings.Contains(out, ":81"), false)
+		_, findings := s.judgements()
+		assert.Equal(t, "the doctor's level", findings[0].Level, concern.OK)
+	})
 }
 
 func TestHealthAndDoctorAdviseWaitingForAHolderThatShutsDown(t *testing.T) {

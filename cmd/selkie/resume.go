@@ -149,7 +149,7 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 		if hasOwnDrain && service == "" && s.MemberAddr == self.Member.Addr() {
 			drained = append(drained, s.Name)
 		}
-		return s.MemberAddr != self.Member.Addr() || s.Name != service && (service != "" || hasOwnDrain)
+		return s.MemberAddr != self.Member.Addr() || s.Reason == servicetag.ReadyStandby || s.Name != service && (service != "" || hasOwnDrain)
 	})
 	if len(offers) == 0 && len(leased) > 0 { // This machine is a standby, so only the holder can serve.
 		return whyUnusable(leased), nil, nil
@@ -157,7 +157,7 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 	if service != "" && len(offers) == 0 {
 		return service + " has no instance", nil, nil
 	}
-	offers = slices.DeleteFunc(offers, func(s client.Service) bool { return servicetag.IsStandby(s.Reason) })
+	offers = slices.DeleteFunc(offers, func(s client.Service) bool { return describe.IsSetAside(s) })
 	return whyUnusable(offers), slices.Compact(drained), nil
 }
 

@@ -113,6 +113,8 @@ func (a *app) printServices(offers []client.Service, withStatus bool) error {
 		switch {
 		case s.Stale:
 			status = "stale: " + s.Reason
+		case s.OnlyFor != "":
+			status = "usable " + escape.Line(s.Reason)
 		case s.Avoided:
 			status = "avoided: " + s.Reason
 		case s.Silent:

@@ -15,7 +15,7 @@
 //   - E6. While the node is cut off, members that are down stay as stale endpoints of each service
 //     of which nobody answers.
 //   - E7. An earlier holder of a service's lease is not an endpoint, and neither is a standby
-//     beside the present holder.
+//     beside the present holder, except for the callers of a label that the leased instance lacks.
 package catalog
 
 import (

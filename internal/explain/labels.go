@@ -9,8 +9,6 @@ import (
 // doctor' both name those. The zero value is empty.
 type LabelTally struct {
 	labels    map[string]labelState // The key is LABEL.NAME.
-	hidden    []string              // A lease hides a usable instance of each LABEL.NAME.
-	leased    []string              // Each LABEL.NAME selects an instance that follows the lease.
 	isServing bool                  // The service as a whole has an endpoint.
 }
 
@@ -41,9 +39,8 @@ func (t *LabelTally) Add(o Offer) {
 		}
 		t.labels[name] = max(t.labels[name], state)
 	}
-	t.hidden = slices.AppendSeq(t.hidden, strings.FieldsSeq(o.Hidden))
-	if o.Leased {
-		t.leased = slices.AppendSeq(t.leased, strings.FieldsSeq(o.Labelled))
+	for name := range strings.FieldsSeq(o.OnlyFor) {
+		t.labels[name] = labelServing
 	}
 }
 
@@ -61,27 +58,6 @@ func (t *LabelTally) Lost(knowsCluster bool) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// Hidden returns each LABEL.NAME whose usable instances are all hidden by a lease, in sorted order.
-// It leaves out the labels of the leased instance, whose standbys are meant to be hidden. It
-// returns none in the same cases as [LabelTally.Lost].
-func (t *LabelTally) Hidden(knowsCluster bool) (names []string) {
-	if !t.isServing || !knowsCluster {
-		return nil
-	}
-	for _, name := range t.hidden {
-		if t.labels[name] != labelServing && !slices.Contains(t.leased, name) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// HiddenByLease says that a lease leaves some labels without an endpoint.
-func HiddenByLease(names []string) string {
-	return list(names) + plural(len(names), " is", " are") + " hidden by a lease, so callers get no endpoint"
 }
 
 // NoEndpoint says that some services or labels have no usable endpoint.

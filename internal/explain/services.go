@@ -29,10 +29,9 @@ type Offer struct {
 	// Labelled has each LABEL.NAME that selects the offer, separated by spaces to keep offers
 	// comparable.
 	Labelled string `json:"-"`
-	// Hidden is like Labelled without the zone. It is empty unless the offer would be usable if no
-	// other member held its service's lease.
-	Hidden   string   `json:"-"`
-	Leased   bool     `json:"-"` // The offer has the token of a lease.
+	// OnlyFor has those of Labelled whose callers get the offer although a lease keeps it from the
+	// callers of the whole service.
+	OnlyFor  string   `json:"-"`
 	Handover Handover `json:"-"`
 	// Superseded says that the offer is healthy, but that its service has had a higher token.
 	Superseded bool `json:"-"`
@@ -186,7 +185,7 @@ func listReasons(names map[string][]string, onDrained int) string {
 //
 // A label without an endpoint is only a warning, because it may be an idle colour or a canary.
 func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.Concern) {
-	var out, weakened, drained, unreachable, unreachableOn, lostLabels, hiddenLabels []string
+	var out, weakened, drained, unreachable, unreachableOn, lostLabels []string
 	var outage, weakness concern.Concern
 	var outHandovers, drainedHandovers []Handover
 	for _, s := range services {
@@ -206,7 +205,6 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.
 			weakness = brief(kind, s.Name+" is failing on "+list(s.failing))
 		}
 		lostLabels = append(lostLabels, s.labels.Lost(!isUninformed)...)
-		hiddenLabels = append(hiddenLabels, s.labels.Hidden(!isUninformed)...)
 		if len(s.unreachable) > 0 && s.tally.serving > 0 {
 			unreachable = append(unreachable, s.Name)
 			unreachableOn = append(unreachableOn, s.unreachable...)
@@ -234,9 +232,6 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.
 	if len(unreachable) > 0 {
 		slices.Sort(unreachableOn)
 		concerns = append(concerns, brief(concern.ServiceUnreachable, "This agent cannot reach "+list(unreachable)+" on "+list(slices.Compact(unreachableOn))))
-	}
-	if len(hiddenLabels) > 0 {
-		concerns = append(concerns, brief(concern.LabelHidden, HiddenByLease(hiddenLabels)))
 	}
 	return concerns
 }

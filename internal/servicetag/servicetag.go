@@ -168,6 +168,9 @@ func IsDrain(failure string) bool {
 // StandbyPrefix precedes the failure of a service for which failing is a normal state.
 const StandbyPrefix = "standby: "
 
+// ReadyStandby is the failure of an instance that could replace the failing holder of its lease.
+const ReadyStandby = StandbyPrefix + "ready to take over"
+
 // IsStandby reports whether a failure is a normal state of its service.
 func IsStandby(failure string) bool { return strings.HasPrefix(failure, StandbyPrefix) }
 

@@ -131,3 +131,30 @@ func TestACallerThatIsCutOffKeepsOnlyTheHolder(t *testing.T) {
 		}
 	})
 }
+
+func TestALeaseHidesOnlyTheOffersThatCompeteWithIt(t *testing.T) {
+	t.Parallel()
+	nodetest.InRack(t, 5, func(t *testing.T, r *nodetest.Rack) {
+		for i, offer := range []struct {
+			labels string
+			token  uint64
+		}{{"rw,v2", 7}, {"rw", 0}, {"ro,v2", 0}, {"ro", 6}} {
+			s := webWithToken(offer.token)
+			s.Labels = offer.labels
+			assert.Must(t, r.Nodes[i+1].Offer(s))
+		}
+		assert.Must(t, r.Nodes[3].SetTag("zone", "east"))
+		time.Sleep(5 * time.Second)
+		for name, want := range map[string]string{
+			"web": "10.0.0.2", "rw.web": "10.0.0.2", "v2.web": "10.0.0.2", "ro.web": "10.0.0.4", "east.web": "",
+		} {
+			set, err := r.Nodes[0].Resolve(t.Context(), name)
+			assert.Must(t, err)
+			var got []string
+			for _, e := range set.All() {
+				got = append(got, e.Addr.Addr().String())
+			}
+			assert.Equal(t, "the endpoints of "+name, strings.Join(got, " "), want)
+		}
+	})
+}

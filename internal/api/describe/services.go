@@ -107,9 +107,10 @@ func Resolved(node insight.Node, offers []client.Service, sets map[string]selkie
 			continue
 		}
 		offers[i].Stale = false
-		if why := whyLeftOut(o, fences[o.Name], set); why != "" {
+		if why, onlyFor := whyLeftOut(o, fences[o.Name], set); why != "" {
 			offers[i].Avoided = o.Usable
 			offers[i].Reason = why
+			offers[i].OnlyFor = onlyFor
 		}
 	}
 	return offers
@@ -122,18 +123,33 @@ const (
 )
 
 // whyLeftOut says why an offer is missing from a set. It is empty if the offer's own reason
-// explains that, or if the offer has only changed meanwhile.
-func whyLeftOut(o client.Service, fence catalog.Fence, set selkie.EndpointSet) string {
-	switch admission := fence.Judge(o.MemberAddr, o.Token); {
+// explains that, or if the offer has only changed meanwhile. onlyFor is [client.Service.OnlyFor].
+func whyLeftOut(o client.Service, fence catalog.Fence, set selkie.EndpointSet) (why, onlyFor string) {
+	admission := fence.Judge(o.MemberAddr, o.Token, o.Labels)
+	trouble := insight.TroubleOf(set, o.MemberAddr)
+	switch {
 	case admission == catalog.Superseded:
-		return superseded
+		return superseded, ""
 	case !o.Usable:
-		return ""
-	case admission == catalog.Standby:
-		return standby
+		return "", ""
+	case admission == catalog.Admitted || trouble != "":
+		return trouble, ""
 	}
-	return insight.TroubleOf(set, o.MemberAddr)
+	onlyFor = strings.Join(fence.Spared(o.Labels), ",")
+	if onlyFor == "" {
+		return standby, ""
+	}
+	return "only for " + labelled(o.Name, onlyFor, "") + ", because another member holds the lease of " + o.Name, onlyFor
 }
+
+// labelled returns each LABEL.NAME that selects an instance, with spaces between them.
+func labelled(service, labels, zone string) string {
+	return strings.Join(servicetag.Selectors(nil, service, labels, zone)[1:], " ")
+}
+
+// IsSetAside reports whether it is normal that an offer is no endpoint of its whole service: it is
+// a standby, or serves only some labels.
+func IsSetAside(o client.Service) bool { return servicetag.IsStandby(o.Reason) || o.OnlyFor != "" }
 
 // WithoutReplaced removes the offers that [Resolved] has marked as those of earlier lease holders,
 // if the latest holder's offer is listed too. They are then not a part of the service any more, so
@@ -204,11 +220,7 @@ func IsEndpoint(o client.Service) bool { return (o.Usable && !o.Avoided) || o.St
 // and expired instances. zone is the [Zone] of m.
 func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
-	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
-	var hidden []string
-	if o.Reason == standby {
-		hidden = servicetag.Selectors(nil, o.Name, o.Labels, "")[1:]
-	}
+	isExpected := isDrained || IsSetAside(o) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
 	return explain.Offer{
 		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided && !isExpected, Silent: o.Silent,
 		Kept:    o.Stale || o.Silent,
@@ -218,9 +230,8 @@ func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 		Expired: m.State.Active() && o.Reason == servicetag.NotRenewed,
 
 		Expected: isExpected,
-		Labelled: strings.Join(servicetag.Selectors(nil, o.Name, o.Labels, zone)[1:], " "),
-		Hidden:   strings.Join(hidden, " "),
-		Leased:   o.Token != 0,
+		Labelled: labelled(o.Name, o.Labels, zone),
+		OnlyFor:  labelled(o.Name, o.OnlyFor, ""),
 		Handover: Handover(o),
 
 		Superseded: o.Usable && o.Reason == superseded,

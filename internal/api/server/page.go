@@ -117,7 +117,7 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case o.Stale, o.Silent:
 			e.State = "kept"
-		case o.Avoided:
+		case o.Avoided && o.OnlyFor == "":
 			e.State = "avoided"
 		case o.Usable:
 			e.State = "usable"

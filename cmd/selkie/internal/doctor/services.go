@@ -50,7 +50,7 @@ func services(e *Evidence) []Finding {
 		unusable := slices.DeleteFunc(slices.Clone(same), func(o client.Service) bool { return o.Reason == "" })
 		// An endpoint that is drained, down or starting deserves a line even if the service is
 		// healthy.
-		if len(unusable) == len(same) || slices.ContainsFunc(unusable, func(o client.Service) bool { return !servicetag.IsStandby(o.Reason) }) {
+		if len(unusable) == len(same) || slices.ContainsFunc(unusable, func(o client.Service) bool { return !describe.IsSetAside(o) }) {
 			reasons := cli.ListSome(unusable, func(o client.Service) string { return o.Member + " (" + o.Reason + ")" })
 			text := fmt.Sprintf("%s has %d of %d endpoints usable: %s", same[0].Name, len(same)-len(unusable), len(same), reasons)
 			if lost := labels.Lost(knowsCluster); len(lost) > 0 {
@@ -59,13 +59,10 @@ func services(e *Evidence) []Finding {
 			c := cmp.Or(kind, concern.ServiceFailing).With(text)
 			c.Remedy = cmp.Or(e.handoverRemedy(same, offers), e.supersededRemedy(same, members), c.Remedy)
 			if lease := e.leaseOfFailing(same, members); lease != "" {
-				c.Remedy = "if the holder's check has the option failover, wait until that is due; otherwise a failing server keeps its lease: " +
-					"mend it, or run 'selkie leader evict " + lease + "' so that a standby takes over"
+				c.Remedy = "mend the holder's server, or wait for the failover, which needs a healthy standby; " +
+					"'selkie leader evict " + lease + "' moves the lease at once"
 			}
 			concerns = append(concerns, c)
-		}
-		if hidden := labels.Hidden(knowsCluster); len(hidden) > 0 {
-			concerns = append(concerns, concern.LabelHidden.With(explain.HiddenByLease(hidden)))
 		}
 	}
 	slices.SortStableFunc(concerns, func(a, b concern.Concern) int { return b.Level.Rank() - a.Level.Rank() })

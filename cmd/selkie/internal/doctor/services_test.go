@@ -116,7 +116,7 @@ func TestRemedyForAHolderWithoutCallsFitsItsCause(t *testing.T) {
 		token  uint64
 		want   string
 	}{
-		"failing":       {"timeout", 8, "if the holder's check has the option failover, wait"},
+		"failing":       {"timeout", 8, "wait for the failover, which needs a healthy standby; 'selkie leader evict main'"},
 		"overdue":       {servicetag.OverduePrefix + "timeout", 8, "'selkie lead main --service db=5432 --service stats=IP:81 -- COMMAND'"},
 		"a later lease": {superseded, 8, concern.RegrantLease("main")},
 		"unknown lease": {superseded, 7, concern.RegrantLease(concern.AnyLease)},

@@ -82,7 +82,28 @@ func TestMachineIsUnfitOnlyAfterTheLastLeaseOfItsService(t *testing.T) {
 	})
 }
 
-func TestHealthNamesTheLaterLeaseThatLeavesAHolderWithoutCalls(t *testing.T) {
+func TestHolderGetsTheCallsBackWhenALaterLeaseHasEnded(t *testing.T) {
+	withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
+		a.hold()
+		token := a.grant.Load().Token
+		outer := b.take("outer")
+		time.Sleep(5 * time.Second)
+		assert.Equal(t, "the endpoints under both leases", b.endpoints(), "b")
+
+		assert.Must(t, b.API.ReleaseClaim(t.Context(), outer))
+		for range 3 {
+			time.Sleep(2 * time.Second)
+			assert.Equal(t, "the endpoints afterwards", b.endpoints(), "a")
+		}
+		assert.Equal(t, "the job's fencing token", a.grant.Load().Token, token)
+
+		b.take("outer")
+		time.Sleep(2 * time.Second)
+		assert.Equal(t, "the endpoints under a new later lease", b.endpoints(), "b")
+	})
+}
+
+func TestTokenThatWasTakenOverOutlastsARestart(t *testing.T) {
 	withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
 		a.take("inner")
 		outer := b.take("outer")
@@ -90,5 +111,21 @@ func TestHealthNamesTheLaterLeaseThatLeavesAHolderWithoutCalls(t *testing.T) {
 		assert.Must(t, b.API.ReleaseClaim(t.Context(), outer))
 		time.Sleep(2 * time.Second)
 		clitest.WantTexts(t, a.get("/api/v1/health"), `"health":"outage"`, "a later lease has named the same service")
+
+		a.take("inner")
+		a.leases.Inherit(a.leases.local.close(), time.Now())
+		time.Sleep(time.Second)
+		assert.Equal(t, "the endpoints", b.endpoints(), "a")
 	})
+}
+
+// endpoints returns the names of the members to which callers of db are sent.
+func (m *checkedMachine) endpoints() (names string) {
+	m.t.Helper()
+	offers, err := m.API.Services(m.t.Context(), "db", false)
+	assert.Must(m.t, err)
+	for _, o := range offers {
+		names += o.Member
+	}
+	return names
 }

@@ -45,6 +45,16 @@ type heldLease struct {
 // the record is inherited from before a restart, and only keeps the services offered.
 func (h *heldLease) isGranted() bool { return !h.began.IsZero() }
 
+// offeredToken returns the token with which a service of the lease is offered, or zero.
+func (h *heldLease) offeredToken(service string) uint64 {
+	for _, s := range h.services {
+		if s.Name == service {
+			return s.Token
+		}
+	}
+	return 0
+}
+
 // An ending is the reason why a lease is over.
 type ending string
 
@@ -102,8 +112,11 @@ func (t *localLeases) record(c leaseClaim, g leader.Grant) (_ *heldLease, isNew 
 	current.expires = time.Now().Add(g.ValidFor)
 	current.timer.Reset(g.ValidFor)
 	services := slices.Clone(c.services)
-	for i := range services {
-		services[i].Token = g.Token
+	for i, s := range services {
+		// Callers ignore an offer below the highest token that they have seen, even if its lease has
+		// ended, so the service takes that token over.
+		// TODO: Do the same for leader.Lease.Offer, which needs a public way to read that token.
+		services[i].Token = max(g.Token, c.abandoned[s.Name], current.offeredToken(s.Name))
 	}
 	if !slices.Equal(services, current.services) {
 		current.services = services

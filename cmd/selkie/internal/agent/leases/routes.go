@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/leader"
 )
@@ -98,14 +99,26 @@ type leaseClaim struct {
 	lease, holder string // The holder includes its secret.
 	ttl           time.Duration
 	services      []selkie.Service
+	waits         bool // The request waits for the lease.
+	// abandoned has the highest tokens of the services, where no running member offered them before
+	// the voters were asked. If the voters then renew this lease, it has had no later holder, so
+	// any higher token among them is that of another lease.
+	abandoned map[string]uint64
 }
 
 func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.AcquireRequest) (any, error) {
-	c := leaseClaim{name, withSecret(req.Holder, req.Secret), time.Duration(req.TTLSeconds * float64(time.Second)), servicesOf(req)}
+	c := leaseClaim{
+		lease:    name,
+		holder:   withSecret(req.Holder, req.Secret),
+		ttl:      time.Duration(req.TTLSeconds * float64(time.Second)),
+		services: servicesOf(req),
+		waits:    req.Wait,
+	}
 	if err := cmp.Or(checkHolderName(c.holder), checkLeaseName(c.lease)); err != nil {
 		return nil, server.WithStatus(http.StatusBadRequest, "%w", err)
 	}
 	hidesService := l.services.NoteClaim(c.services)
+	c.abandoned = l.abandonedTokens(c.services)
 	var grant leader.Grant
 	var err error
 	if req.Wait {
@@ -131,6 +144,15 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 		server.OmitChange(ctx)
 	}
 	return granted, leaseError(err)
+}
+
+// abandonedTokens returns the value for [leaseClaim.abandoned].
+func (l *leaseRoutes) abandonedTokens(claimed []selkie.Service) map[string]uint64 {
+	tokens := make(map[string]uint64, len(claimed))
+	for _, s := range claimed {
+		tokens[s.Name] = insight.Of(l.node).Fence(s.Name).Abandoned()
+	}
+	return tokens
 }
 
 func (l *leaseRoutes) try(ctx context.Context, c leaseClaim) (leader.Grant, error) {

@@ -18,6 +18,8 @@ type Saved struct {
 	Expires  time.Time        `json:"expires"`
 	GivesWay bool             `json:"gives_way,omitempty"`
 	Services []services.Saved `json:"services"`
+	// Raised has the tokens that services have taken over from other leases.
+	Raised map[string]uint64 `json:"raised,omitempty"`
 }
 
 func savedLeaseOf(lease string, held *heldLease) Saved {
@@ -28,6 +30,12 @@ func savedLeaseOf(lease string, held *heldLease) Saved {
 	}
 	for _, s := range held.services {
 		saved.Services = append(saved.Services, services.SavedOf(s, 0))
+		if s.Token > held.token {
+			if saved.Raised == nil {
+				saved.Raised = make(map[string]uint64)
+			}
+			saved.Raised[s.Name] = s.Token
+		}
 	}
 	return saved
 }
@@ -55,7 +63,7 @@ func (t *localLeases) inherit(saved Saved, savedAt time.Time) {
 	}
 	for _, savedService := range saved.Services {
 		if s, ok := savedService.Service(); ok {
-			s.Token = saved.Token
+			s.Token = max(saved.Token, saved.Raised[s.Name])
 			held.services = append(held.services, s)
 		}
 	}
