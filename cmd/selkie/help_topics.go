@@ -88,9 +88,10 @@ to the log.
   skip-verify   true accepts any certificate
   failures      how many failures in a row mark it unhealthy (default 2)
   standby       true says that failing is a normal state, which causes no warning
-  failover      how long a holder may fail before its lease moves to a standby, such as 10s
-  start-time    how long a new holder may take to become healthy, with failover and
-                standby=true (default 5m)`
+  failover      how long a holder may fail before its lease moves to a healthy standby,
+                or off (default 1m)
+  start-time    how long a new holder may take to become healthy, with standby=true
+                (default 5m with the option failover, and otherwise no limit)`
 
 const eventHandlersTopic = `--on-event runs a shell command for each event that 'selkie watch --all' prints. To limit
 it to some kinds, list them before a colon: --on-event snapshot,up,down:./handler.sh. The

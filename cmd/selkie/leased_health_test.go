@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -106,7 +107,7 @@ func TestServicesCallsAReplicaNoStandby(t *testing.T) {
 		_, out, _ = s.runWith("", "services", "web")
 		assert.Equal(t, "the replica in "+out, strings.Contains(out, ":81"), false)
 		_, findings := s.judgements()
-		assert.Equal(t, "the doctor's level", findings[0].Level, concern.OK)
+		assert.Equal(t, "the doctor's level", findings[0].Level, access.OK)
 	})
 }
 

@@ -1,14 +1,13 @@
 package lead
 
 import (
-	"fmt"
 	"os"
 	"syscall"
 	"time"
 )
 
 // stopTime is how long a command keeps its lease after a drain has asked it to stop, and how long
-// SIGQUIT holds a failover back. It is the default of systemd for stopping a service.
+// a signal holds a failover back. It is the default of systemd for stopping a service.
 const stopTime = 90 * time.Second
 
 // A stopCause is a reason for a command to stop. The causes are in order of precedence: each one
@@ -17,12 +16,9 @@ type stopCause int
 
 const (
 	notStopping stopCause = iota
-	// quitSignal is SIGQUIT. It stops nginx, but makes a JVM dump its threads and run on, so it
-	// holds a failover back only for stopTime.
-	quitSignal
-	// shutdownSignal is SIGTERM or SIGINT. That shutdown has no limit, because a database may be
-	// saving, and the sender has a deadline of its own.
-	shutdownSignal
+	// signalled means SIGTERM, SIGINT or SIGQUIT. A command may survive each of them, as a JVM does
+	// SIGQUIT, so they hold a failover back only for stopTime.
+	signalled
 	// drained means that a drain has asked the command to give way. The lease is renewed for
 	// stopTime.
 	drained
@@ -43,10 +39,8 @@ type stopping struct {
 // noteSignal takes a signal that the command gets. Servers take SIGHUP for a reload.
 func (s *stopping) noteSignal(signal os.Signal) {
 	switch signal {
-	case syscall.SIGTERM, syscall.SIGINT:
-		s.begin(shutdownSignal, nil)
-	case syscall.SIGQUIT:
-		s.begin(quitSignal, nil)
+	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT:
+		s.begin(signalled, nil)
 	}
 }
 
@@ -59,13 +53,13 @@ func (s *stopping) noteEnding(why error) { s.begin(leaseEnding, why) }
 // noteTaken takes the reason why the lease was lost before its deadline.
 func (s *stopping) noteTaken(why error) { s.begin(leaseTaken, why) }
 
-// begin records a cause if it takes precedence. The first loss of the lease is final. Only SIGQUIT
-// counts again when it is repeated, because the earlier one may have asked for a thread dump.
+// begin records a cause if it takes precedence. The first loss of the lease is final. Only a signal
+// counts again when it is repeated, because the command may have survived the earlier one.
 func (s *stopping) begin(cause stopCause, lost error) {
 	if s.isLost() {
 		return
 	}
-	if cause > s.cause || cause == quitSignal && s.cause == quitSignal {
+	if cause > s.cause || cause == signalled && s.cause == signalled {
 		*s = stopping{cause: cause, since: time.Now(), lost: lost}
 	}
 }
@@ -81,16 +75,8 @@ func (s *stopping) isDrainOverdue() bool {
 // holdsFailoverBack reports whether the command may be shutting down. Its health check is then
 // expected to fail, so a failover must not kill it.
 func (s *stopping) holdsFailoverBack() bool {
-	if s.cause == quitSignal {
+	if s.cause == signalled {
 		return time.Since(s.since) < stopTime
 	}
-	return s.cause == shutdownSignal || s.cause == drained
-}
-
-// describeDelay says for how long a signal holds a failover back, and why.
-func (s *stopping) describeDelay() string {
-	if s.cause == shutdownSignal {
-		return "until the command has ended, because it was told to shut down"
-	}
-	return fmt.Sprintf("until %.0f seconds after SIGQUIT, because the command may be shutting down", stopTime.Seconds())
+	return s.cause == drained
 }

@@ -23,10 +23,18 @@ const (
 
 var errObstacle = errors.New("the request may no longer contend")
 
+// obstacle returns why a request should leave its lease to others, or nil.
+func (l *leaseRoutes) obstacle(c leaseClaim) error {
+	if c.waits {
+		return l.services.ObstacleToWaiting(c.services)
+	}
+	return l.services.Obstacle(c.services)
+}
+
 // whyStandBack returns what keeps a request from acquiring its lease, or nil. The present holder
 // may still renew.
 func (l *leaseRoutes) whyStandBack(ctx context.Context, c leaseClaim) error {
-	obstacle := l.services.Obstacle(c.services)
+	obstacle := l.obstacle(c)
 	if obstacle == nil || l.local.isHeldBy(c.lease, c.holder) {
 		return nil
 	}
@@ -39,6 +47,9 @@ func (l *leaseRoutes) whyStandBack(ctx context.Context, c leaseClaim) error {
 
 // acquireWhenAble waits for a lease, and does not contend for it while there is an obstacle.
 func (l *leaseRoutes) acquireWhenAble(ctx context.Context, c leaseClaim) (leader.Grant, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go l.services.StandBy(ctx, c.services)
 	for {
 		if l.whyStandBack(ctx, c) != nil {
 			grant, err := l.standBack(ctx, c)
@@ -59,7 +70,7 @@ func (l *leaseRoutes) acquireWhenAble(ctx context.Context, c leaseClaim) (leader
 func (l *leaseRoutes) standBack(ctx context.Context, c leaseClaim) (leader.Grant, error) {
 	var freeSince time.Time
 	for {
-		obstacle := l.services.Obstacle(c.services)
+		obstacle := l.obstacle(c)
 		switch {
 		case obstacle == nil:
 			return leader.Grant{}, nil
@@ -89,10 +100,10 @@ func (l *leaseRoutes) isFree(ctx context.Context, lease string) bool {
 func (l *leaseRoutes) contend(ctx context.Context, c leaseClaim) (leader.Grant, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	if l.services.Obstacle(c.services) == nil { // Otherwise this is the holder's renewal.
+	if l.obstacle(c) == nil { // Otherwise this is the holder's renewal.
 		go func() {
 			for chans.Sleep(ctx, obstaclePoll) == nil {
-				if l.services.Obstacle(c.services) != nil {
+				if l.obstacle(c) != nil {
 					cancel(errObstacle)
 				}
 			}

@@ -186,7 +186,7 @@ func TestUnfitContenderTakesOnlyALeaseThatStaysFree(t *testing.T) {
 	})
 }
 
-func TestWithoutTheOptionACheckNeitherWithholdsNorMovesALease(t *testing.T) {
+func TestWithoutTheOptionAFailingMachineTakesALeaseAtOnce(t *testing.T) {
 	withCheckedMachines(t, "db.interval=30s db.failures=1", func(t *testing.T, a, b *checkedMachine) {
 		a.Fails.Store(true)
 		time.Sleep(35 * time.Second)

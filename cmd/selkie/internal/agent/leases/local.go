@@ -18,8 +18,9 @@ import (
 type localLeases struct {
 	offer func([]selkie.Service) // offer replaces the services of all leases.
 	// judge says whether a holder that got its lease at some time should give way.
-	judge func(claimed []selkie.Service, granted time.Time) services.Findings
-	log   *slog.Logger
+	judge    func(claimed []selkie.Service, granted time.Time) services.Findings
+	noteTurn func(claimed []selkie.Service) // noteTurn takes the end of a hold.
+	log      *slog.Logger
 
 	failovers atomic.Uint64
 
@@ -68,11 +69,12 @@ const (
 
 func newLocalLeases(manager *services.Manager, log *slog.Logger) *localLeases {
 	return &localLeases{
-		offer:   manager.OfferLeased,
-		judge:   manager.JudgeHolder,
-		log:     log,
-		held:    make(map[string]*heldLease),
-		waiting: make(map[string]int),
+		offer:    manager.OfferLeased,
+		judge:    manager.JudgeHolder,
+		noteTurn: manager.NoteTurn,
+		log:      log,
+		held:     make(map[string]*heldLease),
+		waiting:  make(map[string]int),
 	}
 }
 
@@ -175,6 +177,9 @@ func (t *localLeases) remove(lease string) *heldLease {
 	ended.timer.Stop()
 	ended.lasted = time.Since(ended.began)
 	delete(t.held, lease)
+	if ended.isGranted() && !ended.isDraining() {
+		t.noteTurn(ended.services)
+	}
 	if len(ended.services) > 0 {
 		t.offerAll()
 	}

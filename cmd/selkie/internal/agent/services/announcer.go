@@ -34,6 +34,7 @@ type announcer struct {
 	drains    map[string]string       // drains has the reason for each drained service.
 	followers map[instanceKey]bool    // These configured or registered instances are offered only with a lease.
 	bindings  map[instanceKey]binding // These instances are followers by their settings.
+	ready     map[instanceKey]int     // ready counts the waiting requests for which each instance could take over.
 	claimed   []string                // Recent requests for leases named these services, so they can be drained in advance.
 	announced []selkie.Service
 	isPartial bool // Some services did not fit into the tags.
@@ -52,7 +53,7 @@ const (
 )
 
 func newAnnouncer(drains map[string]string, log *slog.Logger) *announcer {
-	a := &announcer{log: log, drains: make(map[string]string)}
+	a := &announcer{log: log, drains: make(map[string]string), ready: make(map[instanceKey]int)}
 	maps.Copy(a.drains, drains)
 	return a
 }
@@ -192,6 +193,23 @@ func (a *announcer) follow(claimed []selkie.Service) (isNew bool) {
 	return isNew
 }
 
+// replaceReady replaces the instances that one waiting request announces as ready standbys.
+func (a *announcer) replaceReady(before, after []selkie.Service) {
+	if slices.Equal(before, after) {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, s := range after {
+		a.ready[keyOf(s)]++
+	}
+	for _, s := range before {
+		a.ready[keyOf(s)]--
+	}
+	maps.DeleteFunc(a.ready, func(_ instanceKey, count int) bool { return count == 0 })
+	a.publishWhatFits()
+}
+
 func (a *announcer) checkOffered(name string) error {
 	if !slices.Contains(a.claimed, name) && !slices.ContainsFunc(slices.Concat(a.sources[:]...), func(s selkie.Service) bool { return s.Name == name }) {
 		return server.Conflict(fmt.Errorf("this agent has no configured or registered service %s", name))
@@ -273,6 +291,8 @@ func (a *announcer) merged() (all []selkie.Service) {
 		case s.Token != 0:
 		case bound == alwaysRuns && s.Failure != "" && s.Failure != notChecked:
 			s.Failure = servicetag.UnfitPrefix + s.Failure // It gets no calls, but every member can show it.
+		case a.ready[keyOf(s)] > 0:
+			s.Failure = servicetag.ReadyStandby
 		case bound != unbound || a.followers[keyOf(s)]:
 			continue
 		}

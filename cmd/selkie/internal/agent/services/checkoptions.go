@@ -70,7 +70,12 @@ func (o *offer) setOption(option, value string) (err error) {
 	case "standby":
 		o.isStandby, err = healthcheck.ParseSwitch(value)
 	case "failover":
-		o.failover, err = parseCheckTime(value)
+		if o.neverMoves = strings.EqualFold(value, "off"); o.neverMoves {
+			return nil
+		}
+		if o.failover, err = parseCheckTime(value); err != nil {
+			return fmt.Errorf("%w, or off", err)
+		}
 	case "start-time":
 		o.startTime, err = parseCheckTime(value)
 	case "failures":

@@ -93,3 +93,10 @@ func TestACheckHasItsOwnIntervalAndTimeout(t *testing.T) {
 		assert.Equal(t, "runs", b.failWith("timeout"), 8)
 	})
 }
+
+func TestFailoverTakesADurationOrOff(t *testing.T) {
+	for value, isValid := range map[string]bool{"off": true, "10s": true, "0": false, "never": false} {
+		err := new(offer).setOption("failover", value)
+		assert.Equal(t, "failover="+value+" is valid", err == nil, isValid)
+	}
+}

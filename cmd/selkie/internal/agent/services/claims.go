@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -33,6 +34,15 @@ func (m *Manager) Obstacle(claimed []selkie.Service) error {
 	return m.set.checkFit(claimed)
 }
 
+// ObstacleToWaiting is like [Manager.Obstacle], for a request that waits. It also lets machines go
+// first that are more likely to serve.
+func (m *Manager) ObstacleToWaiting(claimed []selkie.Service) error {
+	return cmp.Or(m.Obstacle(claimed), m.set.checkTurns(claimed), m.checkRivals(claimed))
+}
+
+// NoteTurn takes the end of a lease that was held here, unless a drain has ended it.
+func (m *Manager) NoteTurn(claimed []selkie.Service) { m.set.noteTurn(claimed) }
+
 // isDrained reports whether a claim names services, and either the agent or one of those services
 // is drained.
 func (m *Manager) isDrained(claimed []selkie.Service) bool {
@@ -53,6 +63,7 @@ func (f Findings) ShouldGiveWay() bool { return f != Findings{} }
 // that grant itself.
 func (m *Manager) JudgeHolder(claimed []selkie.Service, granted time.Time) Findings {
 	m.set.noteHolder(claimed, granted)
+	m.set.noteStandbys(claimed, m.hasReadyStandby)
 	return Findings{IsDrained: m.isDrained(claimed), Overdue: m.set.overdue(claimed, granted)}
 }
 

@@ -7,12 +7,17 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/healthcheck"
 )
 
-// This file judges holders and contenders of leases by the health checks that have the option
-// failover.
+// This file judges holders and contenders of leases by their health checks.
 
-const defaultStartTime = 5 * time.Minute
+const (
+	// defaultFailover is how long a holder may fail beside a ready standby, without the option.
+	defaultFailover = time.Minute
+	// defaultStartTime applies only with the option failover. Without it, a start has no limit.
+	defaultStartTime = 5 * time.Minute
+)
 
 // ErrUnfit means that a check that should pass on a standby does not.
 var ErrUnfit = errors.New("this machine is unfit, and takes the lease only if no other does")
@@ -36,6 +41,12 @@ func (o offer) binding() binding {
 	return alwaysRuns
 }
 
+// mayMove reports whether the instance has a check that may move a lease.
+func (o offer) mayMove() bool { return o.check != (healthcheck.Check{}) && !o.neverMoves }
+
+// movesByDefault reports whether the check may move a lease, and has no option failover.
+func (o offer) movesByDefault() bool { return o.mayMove() && o.failover == 0 }
+
 func bindingsOf(services map[string]*service) map[instanceKey]binding {
 	bindings := make(map[instanceKey]binding)
 	for _, s := range services {
@@ -50,9 +61,11 @@ func (o offer) whyNoStartTime() string {
 	switch {
 	case o.startTime == 0:
 		return ""
-	case o.binding() != startedByJob:
-		return "without both failover and standby=true"
-	case o.startTime < o.failover:
+	case o.neverMoves:
+		return "with failover=off"
+	case !o.isStandby:
+		return "without standby=true"
+	case o.startTime < cmp.Or(o.failover, defaultFailover):
 		return "below failover, which is the least time for a start"
 	}
 	return ""
@@ -90,14 +103,27 @@ type Overdue struct {
 // IsAbout reports whether the check is that of an instance.
 func (o Overdue) IsAbout(s selkie.Service) bool { return o.instance == keyOf(s) }
 
+// hasServed reports whether the service has been healthy since its lease was last granted here.
+func (s *service) hasServed() bool { return s.times.healthy.After(s.lease.granted) }
+
 // overdue judges a holder whose lease was granted at some time.
 func (s *service) overdue(granted time.Time) Overdue {
-	if s.failover == 0 || s.state.failure == "" || s.state.last == "" {
+	if !s.mayMove() || s.state.failure == "" || s.state.last == "" {
 		return Overdue{}
 	}
-	limit := s.failover
-	if s.isStandby && !s.times.healthy.After(granted) {
+	limit := cmp.Or(s.failover, defaultFailover)
+	isStarting := s.isStandby && !s.times.healthy.After(granted)
+	if isStarting {
 		limit = max(limit, cmp.Or(s.startTime, defaultStartTime))
+	}
+	if s.movesByDefault() {
+		// Only failures beside a ready standby count, so one that all machines share moves nothing,
+		// even if a standby is the first to recover.
+		isAlone := s.lease.readySince.IsZero() || s.times.until.Sub(s.lease.readySince) < defaultFailover
+		// A start that is cut short may never succeed on any machine, as in a database's recovery.
+		if isAlone || isStarting && s.startTime == 0 {
+			return Overdue{}
+		}
 	}
 	if s.times.until.Sub(s.times.from) < limit || s.times.until.Sub(granted) < limit {
 		return Overdue{}

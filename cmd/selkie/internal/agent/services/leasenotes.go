@@ -19,6 +19,9 @@ import (
 type leaseNotes struct {
 	claimed time.Time // The instance was configured then, or a request named it.
 	granted time.Time // The latest holder got its lease then.
+	// readySince is since when the holder here has failed beside a ready standby. It may be zero.
+	readySince time.Time
+	turns      failedTurns
 
 	otherAddr netip.AddrPort // A request has named the service with this address, which has no check.
 	otherAt   time.Time
@@ -75,6 +78,7 @@ func (s *serviceSet) noteHolder(claimed []selkie.Service, granted time.Time) {
 			continue
 		}
 		service.lease.granted = granted
+		service.lease.readySince = time.Time{}
 		service.state.hasPassed = false
 		if service.state.failure != "" {
 			chans.Signal(service.hurry)

@@ -25,7 +25,8 @@ type offer struct {
 	addr         netip.AddrPort
 	check        healthcheck.Check // check is zero without --check.
 	timing       checkTiming
-	failover     time.Duration // A holder gives way after failing for this long. Zero means never.
+	failover     time.Duration // A holder gives way after failing for this long. Zero is the default.
+	neverMoves   bool          // The option is failover=off.
 	startTime    time.Duration // This replaces failover while a job starts its server. It may be zero.
 }
 

@@ -123,6 +123,7 @@ func FuzzOffers(f *testing.F) {
 func TestStartTimeWithoutEffectGetsAWarning(t *testing.T) {
 	for options, want := range map[string]int{
 		`"db.failover=2s"`: 1, `"db.standby=true"`: 1, `"db.standby=true", "db.failover=9s"`: 1, `"db.standby=true", "db.failover=2s"`: 0,
+		`"db.standby=true", "db.failover=off"`: 1,
 	} {
 		config := fmt.Sprintf("service = ['db=5432']\ncheck = ['db=exec=true']\ncheck-option = ['db.start-time=5s', %s]", options)
 		started, err := planOf(t, "", nil, "")
