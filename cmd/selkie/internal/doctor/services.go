@@ -96,10 +96,17 @@ func (e *Evidence) leaseOf(o client.Service) string {
 	if e.Leader == nil {
 		return ""
 	}
+	var earlier []string // The offer may have taken over the token of a lease that has ended.
 	for _, h := range e.Leader.Holders {
 		if h.Token == o.Token {
 			return h.Lease
 		}
+		if h.Token < o.Token && h.MemberAddr == o.MemberAddr.String() {
+			earlier = append(earlier, h.Lease)
+		}
+	}
+	if len(earlier) == 1 {
+		return earlier[0]
 	}
 	return ""
 }

@@ -118,11 +118,12 @@ func TestRemedyForAHolderWithoutCallsFitsItsCause(t *testing.T) {
 	}{
 		"failing":       {"timeout", 8, "wait for the failover, which needs a healthy standby; 'selkie leader evict main'"},
 		"overdue":       {servicetag.OverduePrefix + "timeout", 8, "'selkie lead main --service db=5432 --service stats=IP:81 -- COMMAND'"},
+		"taken over":    {"timeout", 9, "'selkie leader evict main'"},
 		"a later lease": {superseded, 8, concern.RegrantLease("main")},
 		"unknown lease": {superseded, 7, concern.RegrantLease(concern.AnyLease)},
 	} {
 		e := Evidence{IsReady: true, Members: []selkie.Member{m}}
-		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "main", Token: 8}}}
+		e.Leader = &client.Leader{Holders: []client.Holder{{Lease: "main", Token: 8, MemberAddr: m.Addr().String()}}}
 		isHealthy := c.reason == superseded
 		e.Offers = []client.Service{
 			{

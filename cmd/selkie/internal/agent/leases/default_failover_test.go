@@ -3,6 +3,7 @@ package leases
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 const failedForAMinute = "db has failed its check for 1m0s (timeout)"
@@ -99,7 +101,7 @@ func TestStartTimeLimitsAStartWithoutTheOptionFailover(t *testing.T) {
 
 // runJob contends as a graceful job that is restarted, and counts its turns. The check of a machine
 // that can start its server passes from its first turn on.
-func (m *checkedMachine) runJob(canStart bool) *atomic.Int64 {
+func (m *checkedMachine) runJob(canStart bool, beforeRelease func()) *atomic.Int64 {
 	turns := new(atomic.Int64)
 	go func() {
 		for ctx := m.t.Context(); chans.Sleep(ctx, time.Second) == nil; {
@@ -111,6 +113,7 @@ func (m *checkedMachine) runJob(canStart bool) *atomic.Int64 {
 			turns.Add(1)
 			m.Fails.Store(!canStart)
 			m.renewUntilToldToStop(ctx, claim)
+			beforeRelease()
 			_ = m.API.ReleaseClaim(ctx, claim) // It fails only at the end of the test.
 		}
 	}()
@@ -124,6 +127,16 @@ func (m *checkedMachine) renewUntilToldToStop(ctx context.Context, claim client.
 			return
 		}
 	}
+}
+
+// lag loses the machine's packets for a moment, so that a nearer standby wins a free lease.
+func (m *checkedMachine) lag() {
+	self := m.node.Self().Addr()
+	until := time.Now().Add(time.Second)
+	m.network.Change(func(n *mem.Network) {
+		n.Lost = func(from, _ netip.AddrPort) bool { return from == self && time.Now().Before(until) }
+		n.CutStream = n.Lost
+	})
 }
 
 func TestTwoFailingMachinesDoNotStarveAHealthyThird(t *testing.T) {
@@ -141,9 +154,9 @@ func TestTwoFailingMachinesDoNotStarveAHealthyThird(t *testing.T) {
 				a, b, c := machines[0], machines[1], machines[2]
 				c.Fails.Store(!isRunning)
 				a.AwaitGrants(t)
-				turnsOfA := a.runJob(false)
-				turnsOfB := b.runJob(false)
-				c.runJob(true)
+				turnsOfA := a.runJob(false, c.lag)
+				turnsOfB := b.runJob(false, c.lag)
+				c.runJob(true, func() {})
 				time.Sleep(6 * time.Minute)
 				assert.Equal(t, "the endpoints", a.endpoints(), "c")
 				most := 4

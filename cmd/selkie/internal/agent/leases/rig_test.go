@@ -26,6 +26,7 @@ import (
 type leaseRig struct {
 	leasetest.Rig
 	name     string
+	network  *mem.Network
 	node     *selkie.Node
 	services *services.Manager
 	leases   *Service
@@ -52,7 +53,7 @@ func withLeaseRigs(t *testing.T, names string, with setup, test func(*testing.T,
 		network.Latency = time.Millisecond
 		var rigs []*leaseRig
 		for i, name := range names {
-			r := &leaseRig{name: string(name)}
+			r := &leaseRig{name: string(name), network: network}
 			setName := func(c *selkie.Config) { c.Name = r.name }
 			r.node = nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), setName)
 			group := leader.Config{Voters: with.voters, TTL: cmp.Or(with.ttl, 5*time.Second)}
