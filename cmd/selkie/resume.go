@@ -157,7 +157,7 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 	if service != "" && len(offers) == 0 {
 		return service + " has no instance", nil, nil
 	}
-	offers = slices.DeleteFunc(offers, func(s client.Service) bool { return describe.IsSetAside(s) })
+	offers = slices.DeleteFunc(offers, describe.IsSetAside)
 	return whyUnusable(offers), slices.Compact(drained), nil
 }
 

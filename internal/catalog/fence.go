@@ -20,8 +20,8 @@ type Holding struct {
 	Labels  []string // Their instances with the token have these labels.
 }
 
-// Fence returns the fence of a service, given its highest token and the offers of that. asked is the
-// label or zone that the caller selects, or is empty.
+// Fence returns the fence of a service, given its highest token and the offers of that. asked is
+// the label or zone that the caller selects, or is empty.
 func (j Judgement) Fence(token uint64, holding Holding, asked string) Fence {
 	f := Fence{token: token, leased: holding.Labels, asked: asked}
 	for _, m := range holding.Members {

@@ -121,6 +121,7 @@ func (s *service) overdue(granted time.Time) Overdue {
 		// even if a standby is the first to recover.
 		isAlone := s.lease.readySince.IsZero() || s.times.until.Sub(s.lease.readySince) < defaultFailover
 		// A start that is cut short may never succeed on any machine, as in a database's recovery.
+		// TODO: Find a way to tell a slow start from one that hangs, which needs start-time so far.
 		if isAlone || isStarting && s.startTime == 0 {
 			return Overdue{}
 		}

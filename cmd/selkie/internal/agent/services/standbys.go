@@ -15,7 +15,7 @@ import (
 
 // This file lets a failing holder know of a healthy standby, for checks without the option
 // failover. The voters know only that somebody waits, who may fail too, or have no check. A standby
-// therefore announces its instance as ready while the holder fails, and no lease moves without that.
+// therefore announces its instance as ready while the holder fails, and the holder waits for that.
 
 const (
 	// standbyPoll is how often a waiting request looks at the holder's offers.
