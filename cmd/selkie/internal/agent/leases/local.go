@@ -18,8 +18,9 @@ import (
 type localLeases struct {
 	offer func([]selkie.Service) // offer replaces the services of all leases.
 	// judge says whether a holder that got its lease at some time should give way.
-	judge func(claimed []selkie.Service, granted time.Time) services.Findings
-	log   *slog.Logger
+	judge    func(claimed []selkie.Service, granted time.Time) services.Findings
+	noteTurn func(claimed []selkie.Service) // noteTurn takes the end of a hold.
+	log      *slog.Logger
 
 	failovers atomic.Uint64
 
@@ -45,6 +46,16 @@ type heldLease struct {
 // the record is inherited from before a restart, and only keeps the services offered.
 func (h *heldLease) isGranted() bool { return !h.began.IsZero() }
 
+// offeredToken returns the token with which a service of the lease is offered, or zero.
+func (h *heldLease) offeredToken(service string) uint64 {
+	for _, s := range h.services {
+		if s.Name == service {
+			return s.Token
+		}
+	}
+	return 0
+}
+
 // An ending is the reason why a lease is over.
 type ending string
 
@@ -58,11 +69,12 @@ const (
 
 func newLocalLeases(manager *services.Manager, log *slog.Logger) *localLeases {
 	return &localLeases{
-		offer:   manager.OfferLeased,
-		judge:   manager.JudgeHolder,
-		log:     log,
-		held:    make(map[string]*heldLease),
-		waiting: make(map[string]int),
+		offer:    manager.OfferLeased,
+		judge:    manager.JudgeHolder,
+		noteTurn: manager.NoteTurn,
+		log:      log,
+		held:     make(map[string]*heldLease),
+		waiting:  make(map[string]int),
 	}
 }
 
@@ -102,8 +114,11 @@ func (t *localLeases) record(c leaseClaim, g leader.Grant) (_ *heldLease, isNew 
 	current.expires = time.Now().Add(g.ValidFor)
 	current.timer.Reset(g.ValidFor)
 	services := slices.Clone(c.services)
-	for i := range services {
-		services[i].Token = g.Token
+	for i, s := range services {
+		// Callers ignore an offer below the highest token that they have seen, even if its lease has
+		// ended, so the service takes that token over.
+		// TODO: Do the same for leader.Lease.Offer, which needs a public way to read that token.
+		services[i].Token = max(g.Token, c.abandoned[s.Name], current.offeredToken(s.Name))
 	}
 	if !slices.Equal(services, current.services) {
 		current.services = services
@@ -162,6 +177,9 @@ func (t *localLeases) remove(lease string) *heldLease {
 	ended.timer.Stop()
 	ended.lasted = time.Since(ended.began)
 	delete(t.held, lease)
+	if ended.isGranted() && !ended.isDraining() {
+		t.noteTurn(ended.services)
+	}
 	if len(ended.services) > 0 {
 		t.offerAll()
 	}
