@@ -324,7 +324,7 @@ func (a *announcer) merged() (all []selkie.Service) {
 		case s.Token != 0:
 		case bound == alwaysRuns && s.Failure != "" && s.Failure != notChecked:
 			s.Failure = servicetag.UnfitPrefix + s.Failure // It gets no calls, but every member can show it.
-		case a.ready[keyOf(s)] > 0:
+		case a.ready[keyOf(s)] > 0 && a.unreachable[keyOf(s)] == "":
 			s.Failure = servicetag.ReadyStandby
 		case bound != unbound || a.followers[keyOf(s)]:
 			continue

@@ -24,3 +24,15 @@ func TestAgentWarnsOfAShutdownThatADrainHides(t *testing.T) {
 	a.resume("db")
 	assert.Equal(t, "warnings once the tags show the shutdown", len(a.unseen()), 0)
 }
+
+func TestAStandbyThatCallersCannotReachIsNotReady(t *testing.T) {
+	a := newAnnouncer(nil, assert.NewLogger())
+	db := []selkie.Service{{Name: "db", Addr: netip.MustParseAddrPort("0.0.0.0:5432")}}
+	a.update(configured, db)
+	a.follow(db)
+	a.replaceReady(nil, db)
+	assert.Equal(t, "the announced failure", a.services()[0].Failure, servicetag.ReadyStandby)
+
+	a.setUnreachable(map[instanceKey]string{keyOf(db[0]): "listens only on loopback"})
+	assert.Equal(t, "the announced instances", len(a.services()), 0)
+}
