@@ -3,6 +3,7 @@ package selkiegrpc
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"sync/atomic"
 
 	"google.golang.org/grpc/balancer"
@@ -20,6 +21,10 @@ type contextKey struct{}
 // the connection to that endpoint has failed, they go to the second or third. An attempt that gets
 // no answer fails only after gRPC's connect timeout, which grpc.WithConnectParams sets. An empty
 // key is the same as no key.
+//
+// Calls also pass over an endpoint that hangs: it has answered nothing for a second or more, and
+// five calls have reached their deadline meanwhile. It gets a trial a second after each timeout,
+// and its first answer brings its keys back.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, contextKey{}, key)
 }
@@ -83,9 +88,12 @@ func (c *routingConn) UpdateState(state balancer.State) {
 	case latest != nil && len(children) == 0:
 		state.Picker = base.NewErrPicker(fmt.Errorf("selkiegrpc: %s: the service has no endpoint", latest.service))
 	case latest != nil:
-		p := &picker{routes: *latest, load: &c.load, fallback: state.Picker, connections: make(map[string]balancer.State, len(children))}
+		p := &picker{routes: *latest, load: &c.load, fallback: state.Picker, connections: make(map[netip.AddrPort]balancer.State, len(children))}
 		for _, child := range children {
-			addr := child.Endpoint.Addresses[0].Addr
+			addr, err := netip.ParseAddrPort(child.Endpoint.Addresses[0].Addr)
+			if err != nil {
+				continue // The address is not one of our resolver's.
+			}
 			p.connections[addr] = child.State
 			if child.State.ConnectivityState == connectivity.Ready {
 				p.ready = append(p.ready, addr)
@@ -100,9 +108,9 @@ func (c *routingConn) UpdateState(state balancer.State) {
 type picker struct {
 	routes
 	load        *load
-	connections map[string]balancer.State // The key is the endpoint's address.
-	ready       []string                  // The connections to these addresses are ready.
-	fallback    balancer.Picker           // The fallback waits or fails while no connection is ready.
+	connections map[netip.AddrPort]balancer.State // The key is the endpoint's address.
+	ready       []netip.AddrPort                  // The connections to these addresses are ready.
+	fallback    balancer.Picker                   // The fallback waits or fails while no connection is ready.
 }
 
 // Pick implements [balancer.Picker].
@@ -112,13 +120,14 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 		return p.pickInTurn(info)
 	}
 	endpoints := p.set.ForKey(key, maxTries)
+	p.load.passOver(endpoints)
 	for i, e := range endpoints {
-		connection, isKnown := p.connections[e.Addr.String()]
+		connection, isKnown := p.connections[e.Addr]
 		switch {
 		case !isKnown: // The picker for the new endpoints is about to follow.
 			return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 		case connection.ConnectivityState != connectivity.TransientFailure || i == len(endpoints)-1:
-			return p.pickAt(e.Addr.String(), info) // This waits while the connection is being made.
+			return p.pickAt(e.Addr, info) // This waits while the connection is being made.
 		}
 	}
 	return balancer.PickResult{}, fmt.Errorf("selkiegrpc: %s: no endpoint takes keys, because all have the weight 0", p.service)
@@ -133,7 +142,7 @@ func (p *picker) pickInTurn(info balancer.PickInfo) (balancer.PickResult, error)
 }
 
 // pickAt picks the connection to an address, and counts the call until it is done.
-func (p *picker) pickAt(addr string, info balancer.PickInfo) (balancer.PickResult, error) {
+func (p *picker) pickAt(addr netip.AddrPort, info balancer.PickInfo) (balancer.PickResult, error) {
 	result, err := p.connections[addr].Picker.Pick(info)
 	if err != nil {
 		return result, err
@@ -141,8 +150,7 @@ func (p *picker) pickAt(addr string, info balancer.PickInfo) (balancer.PickResul
 	call := p.load.begin(target{addr, info.FullMethodName})
 	childDone := result.Done
 	result.Done = func(outcome balancer.DoneInfo) {
-		// A stream that the caller ends by cancelling it was answered too, if anything has arrived.
-		p.load.end(call, outcome.BytesReceived, outcome.Err != nil)
+		p.load.end(call, outcome)
 		if childDone != nil {
 			childDone(outcome)
 		}

@@ -101,6 +101,10 @@ func TestFailedCallsAfterFaults(t *testing.T) {
 	})
 }
 
+func TestKeysLeaveOnlyAHungServer(t *testing.T) {
+	farm.CheckKeys(t, func(t *testing.T, f *farm.Farm) farm.Call { return withKeys(startWork(t, f, 10*time.Millisecond)) })
+}
+
 func TestHungServerLosesItsShare(t *testing.T) {
 	farm.Run(t, 4, 1, func(t *testing.T, f *farm.Farm) {
 		call := withoutKeys(startWork(t, f, 10*time.Millisecond))

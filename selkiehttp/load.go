@@ -16,6 +16,7 @@ const maxChoices = 8
 type load struct {
 	mu        sync.Mutex
 	endpoints backlogs[netip.AddrPort]
+	silences  silences
 }
 
 // divert takes endpoints in random order. If the first is behind, it moves one to the front that
@@ -37,8 +38,24 @@ func (l *load) divert(endpoints []selkie.Endpoint) {
 	}
 }
 
+// passOver takes the endpoints of a key in their order. If the first hangs, it moves others to the
+// front.
+func (l *load) passOver(endpoints []selkie.Endpoint) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.silences.passOver(endpoints, time.Now())
+}
+
+// An outcome says how the wait for a response has ended.
+type outcome struct {
+	isAnswered  bool
+	hasFailed   bool // There was an error, or a status of 400 or above.
+	hasTimedOut bool
+}
+
 // An openRequest is a request that waits for its response.
 type openRequest struct {
+	began  time.Time
 	hasKey bool
 	// ticket is the request's own if it has no key. Otherwise it is that of the latest counted
 	// request before it, or an empty one.
@@ -55,21 +72,31 @@ func (l *load) begin(at netip.AddrPort, hasKey bool) openRequest {
 	if l.endpoints == nil {
 		l.endpoints = make(backlogs[netip.AddrPort])
 	}
-	if !hasKey {
-		return openRequest{ticket: l.endpoints.begin(at, time.Now())}
+	request := openRequest{began: time.Now(), hasKey: hasKey}
+	switch b := l.endpoints[at]; {
+	case !hasKey:
+		request.ticket = l.endpoints.begin(at, request.began)
+	case b != nil && b.latest != nil:
+		request.ticket = b.latest
+	default:
+		request.ticket = new(ticket)
 	}
-	if b := l.endpoints[at]; b != nil && b.latest != nil {
-		return openRequest{hasKey: true, ticket: b.latest}
-	}
-	return openRequest{hasKey: true, ticket: new(ticket)}
+	return request
 }
 
-func (l *load) end(at netip.AddrPort, request openRequest, isAnswered, hasFailed bool) {
+func (l *load) end(at netip.AddrPort, request openRequest, result outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	now := time.Now()
 	ended := request.ticket
 	if request.hasKey {
 		ended = new(*ended) // Only a copy ends, because the earlier request may still be open.
 	}
-	l.endpoints.end(at, ended, isAnswered, hasFailed, time.Now())
+	l.endpoints.end(at, ended, result.isAnswered, result.hasFailed, now)
+	switch {
+	case result.isAnswered:
+		l.silences.noteAnswer(at, now)
+	case result.hasTimedOut:
+		l.silences.noteTimeout(at, request.began, now)
+	}
 }

@@ -131,7 +131,7 @@ func TestHungServerLosesItsShare(t *testing.T) {
 	})
 }
 
-func TestKeysStayWithAHungServer(t *testing.T) {
+func TestKeyStaysWithAServerWhoseCallsAreStillOpen(t *testing.T) {
 	farm.Run(t, 4, 1, func(t *testing.T, f *farm.Farm) {
 		transport := startWork(t, f, 10*time.Millisecond, nil)
 		transport.Key = func(*http.Request) string { return "key" }
@@ -144,6 +144,27 @@ func TestKeysStayWithAHungServer(t *testing.T) {
 				t.Errorf("a server got %d of the 20 calls for one key", calls)
 			}
 		}
+	})
+}
+
+func TestKeysLeaveOnlyAHungServer(t *testing.T) {
+	farm.CheckKeys(t, func(t *testing.T, f *farm.Farm) farm.Call {
+		transport := startWork(t, f, 10*time.Millisecond, nil)
+		transport.Key = byPath
+		return callsOf(transport, http.MethodGet)
+	})
+}
+
+// A reverse proxy has no deadline.
+func TestTimeoutOfTheBaseLetsAKeyLeaveAHungServer(t *testing.T) {
+	farm.Run(t, 3, 1, func(t *testing.T, f *farm.Farm) {
+		transport := startWork(t, f, 10*time.Millisecond, nil)
+		base := baseIn(f)
+		base.ResponseHeaderTimeout = time.Second
+		transport.Base = base
+		transport.Key = byPath
+		f.Servers[0].Hangs.Store(true)
+		assert.AtMost(t, "failed calls", farm.Load(800, time.Hour, callsOf(transport, http.MethodGet)), 55)
 	})
 }
 

@@ -30,8 +30,7 @@ var faults = []fault{
 	{"one link", 450, func(f *Farm) { f.Cut([]*Machine{f.Caller}, f.Servers[:1]) }},
 	// The caller occasionally gets no hint about one of the servers, which is then like one link.
 	{"a link between zones", 500, func(f *Farm) { f.Cut([]*Machine{f.Caller, f.Servers[3], f.Servers[4]}, f.Servers[:3]) }},
-	// Keys stay with a hung server.
-	{"one server hangs", 450, func(f *Farm) { f.Servers[0].Hangs.Store(true) }},
+	{"one server hangs", 60, func(f *Farm) { f.Servers[0].Hangs.Store(true) }},
 }
 
 // Calls is how many calls follow each fault in [MeasureFaults].
@@ -45,8 +44,8 @@ func MeasureFaults(t *testing.T, most int, connect func(*testing.T, *Farm) Call)
 	measureFaults(t, func(fault) int { return most }, connect)
 }
 
-// MeasureKeyedFaults is like [MeasureFaults] for calls with a key. These cannot be diverted, so each
-// fault has its own bound.
+// MeasureKeyedFaults is like [MeasureFaults] for calls with a key. These leave their owner later, so
+// each fault has its own bound.
 func MeasureKeyedFaults(t *testing.T, connect func(*testing.T, *Farm) Call) {
 	t.Helper()
 	measureFaults(t, func(f fault) int { return f.mostKeyed }, connect)
