@@ -108,7 +108,8 @@ func (n *Node) Withdraw(name string) error {
 
 // Drain asks other members to stop sending new work: this member is not an [Endpoint] and owns no
 // key until [Node.Resume]. It still probes, holds maps and answers requests. The reason is cut to
-// 200 bytes, and may be empty.
+// 200 bytes, and may be empty. A drain does not count against [MaxMetadata], so full tags cannot
+// prevent it, unless the transport has no streams.
 //
 // Drain does not wait for the others, which learn of it within a second. To shut down without a
 // failed request, drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are

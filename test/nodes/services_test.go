@@ -101,7 +101,6 @@ func TestBadOffersChangeNothing(t *testing.T) {
 		assert.Equal(t, "a bad name is withdrawn", n.Withdraw("Web") == nil, false)
 		assert.Must(t, n.SetTag("a", strings.Repeat("x", selkie.MaxMetadata-20)))
 		assert.WantError(t, "Offer", n.Offer(nodetest.Web), swim.ErrTooBig)
-		assert.WantError(t, "Drain", n.Drain("deploy"), swim.ErrTooBig)
 		assert.Must(t, n.SetTags(nil))
 		wantTags(t, n, "")
 
@@ -113,6 +112,25 @@ func TestBadOffersChangeNothing(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		assert.WantError(t, "Drain", n.Drain(""), errors.ErrUnsupported)
 	}, func(c *selkie.Config) { c.Wire = selkie.WireFoca })
+}
+
+func TestFullTagsLeaveRoomForADrain(t *testing.T) {
+	nodetest.InRack(t, 2, func(t *testing.T, r *nodetest.Rack) {
+		full, other := r.Nodes[0], r.Nodes[1]
+		size := selkie.MaxMetadata
+		for full.SetTag("a", strings.Repeat("x", size)) != nil {
+			size--
+		}
+		reason := strings.Repeat("y", 200)
+		assert.Must(t, full.Drain(reason))
+		assert.Must(t, full.ReloadKeys(parttest.KeyA, parttest.KeyB))
+		assert.WantError(t, "a larger tag", full.SetTag("a", strings.Repeat("x", size+1)), swim.ErrTooBig)
+		time.Sleep(5 * time.Second)
+		seen, _ := other.Member(full.Self().Addr())
+		got, _ := seen.Drained()
+		assert.Equal(t, "the reason that the other member sees", got, reason)
+		assert.Must(t, full.Resume())
+	})
 }
 
 func TestReasonsAreCut(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
@@ -24,7 +25,12 @@ const noMetadata Encoded = "\x00\x00"
 // MaxMetadata.
 const MaxSize = 64 << 10
 
-// maxEncodedMetadata is the most bytes of metadata.
+// drainRoom is how many bytes the tags of a drain may take beyond [MaxSize], so that no other tag
+// can prevent a drain. Each key and value has at most two bytes for its length.
+const drainRoom = len(servicetag.Drained) + servicetag.MaxReason + len(weightTag) + len("0") + 4*2
+
+// maxEncodedMetadata is the most bytes of metadata that a member accepts. What [sealed.MaxKeys]
+// leaves of the space for key IDs holds the drainRoom.
 const maxEncodedMetadata = MaxSize + 2 + 255*len(sealed.KeyID{})
 
 // Encode encodes a name, encryption key IDs, and tags.

@@ -22,6 +22,11 @@ func TestMetadataIsValidUpToItsLimit(t *testing.T) {
 	assert.Equal(t, "unsorted tags", isMetadata(string(noMetadata)+"\x01b\x00\x01a\x00\x01c\x00"), false)
 }
 
+// Members of all releases accept maxEncodedMetadata bytes.
+func TestLargestMetadataWithADrainIsAccepted(t *testing.T) {
+	assert.AtMost(t, "its size", MaxSize+drainRoom+sealed.MaxKeys*len(sealed.KeyID{}), maxEncodedMetadata)
+}
+
 func TestMetadataIsReadAsItWasWritten(t *testing.T) {
 	large := make(map[string]string)
 	for i := range 500 {

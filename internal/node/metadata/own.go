@@ -14,8 +14,8 @@ import (
 )
 
 // setOwn replaces our own metadata, and announces its version.
-func (s *Store) setOwn(next Encoded) error {
-	if err := s.checkSize(next); err != nil {
+func (s *Store) setOwn(next Encoded, isDrained bool) error {
+	if err := s.checkSize(next, isDrained); err != nil {
 		return err
 	}
 	if err := s.core.SetMetadata(s.core.Self().Metadata+1, s.out); err != nil {
@@ -25,8 +25,11 @@ func (s *Store) setOwn(next Encoded) error {
 	return nil
 }
 
-func (s *Store) checkSize(next Encoded) error {
+func (s *Store) checkSize(next Encoded, isDrained bool) error {
 	size, most := next.size(), MaxSize
+	if isDrained {
+		most += drainRoom
+	}
 	if s.cfg.Streams == nil { // Without streams, the metadata has to fit into a datagram.
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(s.core.Self().ID), string(next))
 	}
@@ -41,12 +44,12 @@ func (s *Store) setTags(name string, keys []sealed.KeyID, tags ownTags) error {
 	if tags.isDrained { // The tags must also fit without the drain, or the drain could never end.
 		resumed := tags.clone()
 		resumed.resume()
-		if err := s.checkSize(Encode(name, keys, resumed.published())); err != nil {
+		if err := s.checkSize(Encode(name, keys, resumed.published()), false); err != nil {
 			return err
 		}
 	}
 	if next := Encode(name, keys, tags.published()); next != cmp.Or(s.own, noMetadata) {
-		if err := s.setOwn(next); err != nil {
+		if err := s.setOwn(next, tags.isDrained); err != nil {
 			return err
 		}
 	}
@@ -98,7 +101,7 @@ func (s *Store) Publish(name string, keys []sealed.KeyID, tags map[string]string
 
 // SetKeys publishes the IDs of this node's new encryption keys.
 func (s *Store) SetKeys(keys []sealed.KeyID) error {
-	return s.setOwn(Encode(s.own.Name(), keys, maps.Collect(s.own.Tags())))
+	return s.setOwn(Encode(s.own.Name(), keys, maps.Collect(s.own.Tags())), s.tags.isDrained)
 }
 
 // SetTags replaces the application's tags, and keeps the service offers and the drain status.

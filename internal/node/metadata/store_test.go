@@ -22,7 +22,7 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 		parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann))
 		s.Joined()
 		log.Want(t)
-		assert.Must(t, s.setOwn(noMetadata))
+		assert.Must(t, s.setOwn(noMetadata, false))
 		s.FollowSelf()
 		s.out.Reset()
 		s.Joined()

@@ -29,7 +29,7 @@ type announcer struct {
 	log *slog.Logger
 
 	mu        sync.Mutex
-	node      offerer // node is nil before the node has started, and after detach.
+	node      offerer // node is nil before the node has started.
 	sources   [numSources][]selkie.Service
 	drains    map[string]string       // drains has the reason for each drained service.
 	followers map[instanceKey]bool    // These configured or registered instances are offered only with a lease.
@@ -63,12 +63,6 @@ func (a *announcer) attach(node offerer) {
 	defer a.mu.Unlock()
 	a.node = node
 	a.publishWhatFits()
-}
-
-func (a *announcer) detach() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.node = nil
 }
 
 // replace replaces the services of a source. After an error nothing has changed.
@@ -331,7 +325,7 @@ func withShortFailures(services []selkie.Service) []selkie.Service {
 // services. If they might exceed the metadata limit, it returns tags unchanged, and attach
 // announces the services later.
 func (a *announcer) addTo(tags map[string]string, name string) map[string]string {
-	const overhead, drainSize = 8, 2 * servicetag.MaxReason // These are the extra bytes of each tag, and the room for a drain.
+	const overhead = 8 // These are the extra bytes of the name, and of each tag.
 	var offers []servicetag.Offer
 	for _, s := range a.services() {
 		offers = append(offers, servicetag.Offer(s))
@@ -339,7 +333,7 @@ func (a *announcer) addTo(tags map[string]string, name string) map[string]string
 	all := make(map[string]string)
 	maps.Copy(all, tags)
 	maps.Copy(all, servicetag.Tags(offers))
-	size := len(name) + drainSize
+	size := len(name) + overhead
 	for key, value := range all {
 		size += len(key) + len(value) + overhead
 	}

@@ -9,24 +9,21 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/servicetag"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // A drainable is the subset of a node's methods that a drainer uses.
 type drainable interface {
 	Drain(reason string) error
 	Resume() error
-	Withdraw(name string) error
 	Self() selkie.Member
 }
 
 // A drainer drains and resumes an agent, and saves that state in the drain file.
 type drainer struct {
-	node       drainable
-	file       *drainFile // file is nil without --data-dir.
-	recheck    func()     // recheck makes the services fail until they pass their checks again.
-	stopOffers func()
-	log        *slog.Logger
+	node    drainable
+	file    *drainFile // file is nil without --data-dir.
+	recheck func()     // recheck makes the services fail until they pass their checks again.
+	log     *slog.Logger
 
 	requests     sync.Mutex // requests serialises Drain and Resume, and is held while they wait for the disk.
 	mu           sync.Mutex // mu is never held during a write, because the disk must not delay the shutdown.
@@ -95,7 +92,6 @@ func (d *drainer) isDrained() bool {
 }
 
 // drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason.
-// If the tags have no room for a drain, it withdraws the services instead.
 func (d *drainer) drainToEnd() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,12 +100,5 @@ func (d *drainer) drainToEnd() error {
 		return nil
 	}
 	d.isFinalDrain = true
-	err := d.node.Drain("shutting down")
-	if errors.Is(err, swim.ErrTooBig) {
-		d.stopOffers() // Otherwise a check or a program would offer the services again.
-		for s := range d.node.Self().Services() {
-			err = errors.Join(err, d.node.Withdraw(s.Name))
-		}
-	}
-	return err
+	return d.node.Drain("shutting down")
 }

@@ -17,7 +17,7 @@ import (
 
 func newTestDrainer(t *testing.T, dir string) *drainer {
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
-	return &drainer{node: node, file: newDrainFile(dir), recheck: func() {}, stopOffers: func() {}, log: slog.New(slog.DiscardHandler)}
+	return &drainer{node: node, file: newDrainFile(dir), recheck: func() {}, log: slog.New(slog.DiscardHandler)}
 }
 
 func wantDrained(t *testing.T, d *drainer, want string) {
@@ -72,12 +72,13 @@ func TestResumeFailsWhileTheDirectoryIsMissing(t *testing.T) {
 	wantDrained(t, d, "a")
 }
 
-func TestServicesAreWithdrawnAtTheEndIfNoDrainFitsIntoTheTags(t *testing.T) {
+func TestAgentWithFullTagsIsDrainedAtTheEnd(t *testing.T) {
 	d := newTestDrainer(t, "")
 	node := d.node.(*selkie.Node)
 	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: node.Self().Addr()}), "")
 	clitest.WantError(t, "tag", node.SetTag("a", strings.Repeat("x", selkie.MaxMetadata-60)), "")
-	clitest.WantError(t, "the end", d.drainToEnd(), "are allowed")
+	clitest.WantError(t, "the end", d.drainToEnd(), "")
+	wantDrained(t, d, "shutting down")
 	if left := nodetest.Usable(node, "web"); len(left) > 0 {
 		t.Error(left)
 	}

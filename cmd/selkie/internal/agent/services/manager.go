@@ -45,7 +45,7 @@ func New(cfg Config) *Manager {
 		announcer:      announcer,
 		set:            set,
 		registry:       newRegistry(announcer, cfg.Self, cfg.Log),
-		drainer:        &drainer{file: file, recheck: set.recheck, stopOffers: announcer.detach, log: cfg.Log},
+		drainer:        &drainer{file: file, recheck: set.recheck, log: cfg.Log},
 		serviceDrainer: &serviceDrainer{announcer: announcer, file: file, recheck: set.recheckNamed, log: cfg.Log},
 	}
 }
