@@ -16,6 +16,7 @@ type life struct {
 	meta      uint64           // the highest version of its metadata
 	left      bool             // its owner made it leave
 	over      bool             // it knows that it is down
+	refused   bool             // some process has taken a refusal for proof that it is gone
 
 	accusations []accusation
 	verdicts    []swim.Incarnation // incarnations at which it was declared down

@@ -30,6 +30,7 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 		}
 		if was.Proof != swim.ProofRefused && now.Proof == swim.ProofRefused {
 			known.gone = s.now
+			o.checkProof(n, now.ID)
 		}
 		if ok {
 			s.suspicions[now.ID.Node] = known
@@ -50,6 +51,21 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 	if o.in.kind == inputTimer && !known.closed && !n.core.Reached(now.ID) && !s.asked[now.ID.Node] && s.lastRequests-known.answered < mostInVain {
 		o.broken("S43", n, now.ID.Node, "%v declares %v down, which it has neither reached nor asked", s.id, now.ID)
 	}
+}
+
+// checkProof checks that a process which holds streams takes a refusal for proof only after a
+// stream was closed (S48). It may follow the proof of another member, or go on along the ring.
+func (o *oracle) checkProof(n *Node, id ID) {
+	s, l := &n.seen, o.life(id)
+	if l == nil {
+		s.knowsOfAnEnd = true
+		return
+	}
+	if o.honest && watchesStreams(&s.cfg) && !s.knowsOfAnEnd && !l.refused {
+		o.broken("S48", n, id.Node, "%v takes a refusal of %v for proof, although no stream was closed", s.id, id)
+	}
+	s.knowsOfAnEnd = true
+	l.refused = true
 }
 
 // mostInVain is after how many unanswered requests of rule 4.7 a process may send no more.

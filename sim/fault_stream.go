@@ -11,18 +11,24 @@ type firewall struct {
 
 func (f *firewall) rejects() bool { return f.byICMP+f.byReset > 0 }
 
-// reset breaks the streams of a process at both sides.
+// reset breaks the streams of a process at both sides, as a proxy that closes them does.
 func (p nodeFault) reset(r *PlanRun) func() {
+	p.endStreams(r, true)
+	return nil
+}
+
+// endStreams ends the streams of a process at both sides. Unless they are closed, they are reset or
+// time out, which a driver does not report as broken.
+func (p nodeFault) endStreams(r *PlanRun, areClosed bool) {
 	r.World.reporter.disturb()
 	for _, e := range slices.Clone(p.n.streams.all) {
 		if e.other == nil {
 			continue
 		}
 		for _, side := range []*streamEnd{e, e.other} {
-			side.deliver(func() { side.n.streamEnded(side, true) })
+			side.deliver(func() { side.n.streamEnded(side, areClosed) })
 		}
 	}
-	return nil
 }
 
 func (p nodeFault) reject(r *PlanRun) func() {
@@ -31,7 +37,7 @@ func (p nodeFault) reject(r *PlanRun) func() {
 		by = &p.n.firewall.byReset
 	}
 	end := count(by)
-	p.reset(r)
+	p.endStreams(r, false)
 	return end
 }
 

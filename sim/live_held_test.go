@@ -59,21 +59,15 @@ func TestOnlyAKilledProcessOnAnHonestMachineIsSuspectedAtOnce(t *testing.T) {
 	}
 }
 
-func TestRunningMemberIsDownOnlyIfAFirewallAnswersAsADeadProcess(t *testing.T) {
-	for _, test := range []struct {
-		fault Fault
-		want  bool
-	}{
-		{Fault{Kind: FaultReset, Every: time.Second}, false},
-		{Fault{Kind: FaultReject}, false},
-		{Fault{Kind: FaultReject, Amount: 1}, true},
-	} {
+func TestNoFirewallMakesARunningMemberLookKilled(t *testing.T) {
+	for _, fault := range []Fault{{Kind: FaultReset, Every: time.Second}, {Kind: FaultReject}, {Kind: FaultReject, Amount: 1}} {
 		r, told := holdingRun(t, 6)
 		r.promises.not("the plan lacks the fault", "L2")
-		test.fault.Nodes, test.fault.For = Nodes(4), 4*time.Second
-		r.begin(test.fault)
-		if r.World.Run(20 * time.Second); told["down"] > 0 != test.want {
-			t.Errorf("%v: %v", test.fault, told)
+		fault.Nodes = Nodes(4)
+		fault.For = 4 * time.Second
+		r.begin(fault)
+		if r.World.Run(20 * time.Second); told["down"] > 0 {
+			t.Errorf("%v: %v", fault, told)
 		}
 		r.settled(t, 5)
 	}

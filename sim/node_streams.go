@@ -124,6 +124,7 @@ func (n *Node) streamEnded(e *streamEnd, broken bool) {
 		if !e.other.open {
 			n.world.reporter.noteAbandonedStream(e.other.n)
 		}
+		n.seen.knowsOfAnEnd = true
 		n.handleStream(e.with, swim.StreamBroken)
 	}
 	wasOwn := n.streams.own == e

@@ -330,6 +330,10 @@ var selfTests = []selfTest{
 		n.seen.questions = map[ID][]question{m.seen.id: {{}, {local: n.seen.now, at: o.w.now}}}
 		o.checkDismissal(n, m.seen.id)
 	}},
+	{"S48", "a proof without a closed stream", func(o *oracle, n, m *Node) {
+		n.seen.cfg.HoldStreams = true
+		o.checkProof(n, m.seen.id)
+	}},
 	{"S29", "a packet that is parsed differently", func(o *oracle, n, m *Node) {
 		p := packetFrom(n, m, swim.MessageGossip)
 		data, _ := codec.Append(nil, 1400, p)

@@ -98,9 +98,10 @@ type Config struct {
 	// no more than one and a half round trips; [Off] for a verdict at once. It may be
 	// shorter than 1 ms. It needs HoldStreams.
 	RestartGrace time.Duration
-	// IgnoreRefusals says that a refused connection does not prove that a process is gone. Set it
-	// if a firewall may reject the traffic of running members in a way that cannot be told from
-	// that. A dead process is then found as late as a dead machine.
+	// IgnoreRefusals says that a refused connection does not prove that a process is gone. A dead
+	// process is then found as late as a dead machine. With HoldStreams, a refusal counts only
+	// after a stream was closed, which a rejecting firewall does not do. Without HoldStreams, set
+	// it if a firewall may reject the traffic of running members.
 	IgnoreRefusals bool
 	// HoldStreams says that the driver holds a stream to the member of [Core.Held], takes those of
 	// others, and calls [Core.HandleStream]. Package selkie sets it by itself.

@@ -115,16 +115,3 @@ func TestProbeOfALargeClusterCausesOneIntroduction(t *testing.T) {
 		equal(t, "open introductions", len(g.introductions.list) >= want, true)
 	}
 }
-
-// Rule 11.1.
-func TestPortOfTheNeighborIsTestedOnlyOnceTheMemberIsCalm(t *testing.T) {
-	g := newRig(t, "b")
-	g.cfg.HoldStreams = true
-	g.members.findNeighbour(g.self.id, g.suspicions.mayBeNeighbour)
-	g.health.lateness.busyUntil = g.now.Add(time.Second)
-	g.newDetector().testPort(g.record("b"))
-	equal(t, "dials while it is busy", len(g.out.Dials), 0)
-	g.wait(time.Second)
-	g.newDetector().testPort(g.record("b"))
-	equal(t, "dials afterwards", len(g.out.Dials), 1)
-}

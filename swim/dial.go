@@ -38,18 +38,19 @@ func (e *env[ID]) dial(r *record[ID]) {
 	}
 }
 
-// wasOpen reports whether the port of a member was ever open to us. Where packets go to
-// the same port, an answer shows that, too.
-func (e *env[ID]) wasOpen(r *record[ID]) bool {
-	return r.flags&isOpen != 0 || e.limits.Datagrams && r.isVerified()
+// trustsRefusalOf reports whether a refusal alone shows that the process of a member is gone. That
+// needs a port that was open to us before. Where packets go to the same port, an answer shows that.
+//
+// A member that holds streams has better evidence, and trusts no refusal alone: a firewall can
+// begin to refuse at any time, but only a process that ends closes its streams. Rule 3.7.
+func (e *env[ID]) trustsRefusalOf(r *record[ID]) bool {
+	return !e.holdsStreams() && (r.flags&isOpen != 0 || e.limits.Datagrams && r.isVerified())
 }
 
 // testPort dials a member that answers, once. A later refusal means something only if
-// the port was open before: a firewall may refuse all connections. Where streams are held,
-// each member is watched by two others, and only our neighbour is tested. That waits while we are
-// busy, because the neighbour keeps changing in a mass join. Rule 11.1.
+// the port was open before: a firewall may refuse all connections. Rule 3.7.
 func (d *detector[ID, Addr]) testPort(r *record[ID]) {
-	isNeeded := !d.cfg.IgnoreRefusals && (!d.watchesStreams() || d.members.isNeighbour(r.id) && !d.health.lateness.isBusy(d.now))
+	isNeeded := !d.cfg.IgnoreRefusals && !d.holdsStreams()
 	if r.flags&(isOpen|wasDialled) == 0 && !d.limits.Datagrams && isNeeded {
 		r.flags |= wasDialled
 		d.dial(r)
@@ -64,21 +65,21 @@ func (d *detector[ID, Addr]) handleAccepted(r *record[ID]) {
 	}
 }
 
-// handleRefused accuses a member whose machine refuses connections, and reports whether it does. That counts if
-// the port was open to us before, if another member says the same, or if the caller has a reason of its own.
-// Rules 3.7 and 4.5.
+// handleRefused accuses a member whose machine refuses connections, and reports whether it does.
+// That counts if we trust a refusal alone, if another member says the same, or if the caller has a
+// reason of its own. Rules 3.7 and 4.5.
 func (d *detector[ID, Addr]) handleRefused(slot uint32, r *record[ID], hasReason bool) bool {
-	counts := !d.cfg.IgnoreRefusals && d.self.isActive() && !d.self.isDeclaredDead() && (hasReason || d.wasOpen(r) || d.suspicions.wasDialled(r))
+	counts := !d.cfg.IgnoreRefusals && d.self.isActive() && !d.self.isDeclaredDead() && (hasReason || d.trustsRefusalOf(r) || d.suspicions.wasDialled(r))
 	if counts {
 		d.merger.suspectWithProof(slot, r, ProofRefused)
 	}
 	return counts
 }
 
-// handleClosed accuses a member whose machine refuses both connections and datagrams. If it has answered us, it
-// took datagrams before. Rule 11.3.
+// handleClosed accuses a member whose machine refuses both connections and datagrams, if its
+// refusal counts. Rule 11.3.
 func (d *detector[ID, Addr]) handleClosed(slot uint32, r *record[ID], hasReason bool) {
-	if !d.watchesStreams() || !d.handleRefused(slot, r, hasReason || r.isVerified()) {
+	if !d.watchesStreams() || !d.handleRefused(slot, r, hasReason) {
 		return
 	}
 	d.suspicions.noteClosed(r)

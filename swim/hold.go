@@ -15,8 +15,9 @@ const (
 	StreamOpened StreamEvent = iota + 1
 	// StreamEnded: our stream to that member has not opened, or has ended for any reason.
 	StreamEnded
-	// StreamBroken: a stream that either side had opened has ended, and the other side had not
-	// announced that.
+	// StreamBroken: the other side's system has closed a stream that either side had opened, and
+	// the member had not announced that. A refusal then proves that its process is gone. Do not
+	// report a reset or a timeout in this way, because a firewall causes those too.
 	StreamBroken
 )
 
@@ -172,7 +173,6 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 	case event == StreamOpened:
 		t.isOpen = true
 		t.opened = h.now
-		r.flags |= isOpen
 		h.repeatNews(r)
 	case event == StreamEnded:
 		if t.isOpen && h.now.Sub(t.opened) >= h.cfg.Period {

@@ -145,6 +145,7 @@ func TestTimeFromARefusalToTheVerdict(t *testing.T) {
 		{Off, true, true, 10 * ms}, // the step of the test
 	} {
 		c, ring := newHolder(t, Config{RestartGrace: test.grace})
+		c.HandleStream(ring[0], StreamBroken, c.out)
 		if c.HandleDial(ring[0], DialRefused, c.out); test.isClosed {
 			c.HandleDial(ring[0], DialClosed, c.out)
 		}
@@ -158,6 +159,7 @@ func TestTimeFromARefusalToTheVerdict(t *testing.T) {
 // Rule 11.4.
 func TestProcessThatIsBackWithinTheGraceHasRestarted(t *testing.T) {
 	c, ring := newHolder(t, Config{})
+	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialRefused, c.out)
 	c.HandleDial(ring[0], DialClosed, c.out)
 	equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[0].name, 1, Down, 0, ring[1].name, ring[2].name)), nil)
@@ -187,6 +189,7 @@ func TestGraceThatTwoOthersHaveGivenIsNotGivenAgain(t *testing.T) {
 // Rule 11.4.
 func TestProcessThatIsBackLateInTheGraceGetsANotice(t *testing.T) {
 	c, ring := newHolder(t, Config{Gossip: Task{Every: Off}})
+	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialRefused, c.out)
 	c.run(620 * time.Millisecond)
 	c.wantThat("a first notice", c.sentAny(ring[0].name+" gossip"))
@@ -195,18 +198,35 @@ func TestProcessThatIsBackLateInTheGraceGetsANotice(t *testing.T) {
 	equal(t, "time left", c.lasts(ring[0].name), 120*time.Millisecond)
 }
 
-// Rule 11.3.
-func TestMemberThatRefusesBothIsAccusedThoughItsPortWasNeverOpen(t *testing.T) {
+// Rule 3.7. A firewall can begin to refuse at any time.
+func TestRefusalsWithoutAClosedStreamAccuseNobody(t *testing.T) {
 	c, ring := newHolder(t, Config{})
-	c.HandleDial(ring[2], DialRefused, c.out)
-	c.wantMember(ring[2].name, ring[2].name+" alive 0")
-	c.HandleDial(ring[2], DialClosed, c.out)
-	c.wantMember(ring[2].name, ring[2].name+" suspect 0 by a")
+	c.HandleStream(ring[0], StreamEnded, c.out)
+	for _, id := range ring {
+		for _, said := range []Dialled{DialAccepted, DialRefused, DialClosed} {
+			c.HandleDial(id, said, c.out)
+		}
+		c.wantMember(id.name, id.name+" alive 0")
+	}
+}
+
+// Rule 4.5. A firewall makes witnesses, too.
+func TestWitnessesDoNotMakeARefusalCount(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleDial(ring[0], DialAccepted, c.out)
+	witnessed := refusal(ring[0], ring[1])
+	witnessed.Proof = ProofWitnessed
+	equal(t, "error", c.hear(ring[1].name, gossip, witnessed), nil)
+	c.HandleDial(ring[0], DialRefused, c.out)
+	c.HandleDial(ring[0], DialClosed, c.out)
+	equal(t, "proof", c.suspicions.proofOf(c.recordOf(ring[0].name)), ProofWitnessed)
 }
 
 // Rule 11.5.
 func TestMembersThatDieTogetherAreFoundAlongTheRing(t *testing.T) {
 	c, ring := newHolder(t, Config{})
+	c.HandleStream(ring[0], StreamBroken, c.out)
+	equal(t, "dials", fmt.Sprint(c.dials()), fmt.Sprint([]string{ring[0].name}))
 	for i, dead := range ring[:3] {
 		c.HandleDial(dead, DialRefused, c.out)
 		c.HandleDial(dead, DialClosed, c.out)
@@ -219,6 +239,7 @@ func TestMembersThatDieTogetherAreFoundAlongTheRing(t *testing.T) {
 // Rule 11.5.
 func TestRingIsFollowedPastAMemberThatOthersAccuseFirst(t *testing.T) {
 	c, ring := newHolder(t, Config{})
+	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialRefused, c.out)
 	equal(t, "error", c.hear(ring[3].name, gossip, refusal(ring[1], ring[3])), nil)
 	c.wantThat("the third is dialled", slices.Contains(c.dials(), ring[2].name))
@@ -240,6 +261,7 @@ func TestClosedSuspectGetsOneNotice(t *testing.T) {
 func TestFirewallOfTheMemberAfterADeadOneAccusesNobody(t *testing.T) {
 	c, ring := newHolder(t, Config{})
 	c.HandleDial(ring[1], DialAccepted, c.out)
+	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialRefused, c.out)
 	c.HandleDial(ring[1], DialRefused, c.out)
 	c.wantMember(ring[1].name, ring[1].name+" alive 0")
@@ -331,6 +353,7 @@ func TestGuardAllowsAVerdictRightAfterTheSecondRefusal(t *testing.T) {
 func TestGuessDoesNotWeakenTheTestOfABrokenStream(t *testing.T) {
 	c, ring := newHolder(t, Config{})
 	c.HandleStream(ring[1], StreamBroken, c.out)
+	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialRefused, c.out)
 	c.HandleDial(ring[1], DialRefused, c.out)
 	c.wantMember(ring[1].name, ring[1].name+" suspect 0 by a")
@@ -340,6 +363,7 @@ func TestGuessDoesNotWeakenTheTestOfABrokenStream(t *testing.T) {
 func TestNextMemberIsToldOfAProcessThatIsGone(t *testing.T) {
 	for dead := range 3 {
 		c, ring := newHolder(t, Config{})
+		c.HandleStream(ring[dead], StreamBroken, c.out)
 		c.HandleDial(ring[dead], DialRefused, c.out)
 		c.HandleDial(ring[dead], DialClosed, c.out)
 		if dead == 0 {
@@ -414,6 +438,7 @@ func TestGraceOfASuspectBeginsWithTheRefusal(t *testing.T) {
 		equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[0].name, 1, Suspect, 0, ring[1].name)), nil)
 		c.run(3 * time.Second)
 		c.heard(ring[1].name)
+		c.HandleStream(ring[0], StreamBroken, c.out)
 		c.HandleDial(ring[0], DialRefused, c.out)
 		c.HandleDial(ring[0], DialClosed, c.out)
 		equal(t, "grace", c.lasts(ring[0].name), grace)

@@ -136,8 +136,6 @@ func TestOccasionalPausesAreAllNoticedAndDoNotHideADeath(t *testing.T) {
 // last dial would take the result for the death of a member that it has only guessed at.
 func TestLateTestOfAPortWaitsForItsLastResult(t *testing.T) {
 	c, ring := newHolder(t, Config{})
-	guessed := c.recordOf(ring[1].name)
-	guessed.flags |= isOpen
 	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialClosed, c.out)
 	c.now = c.now.Add(3 * time.Second)

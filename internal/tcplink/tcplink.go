@@ -55,7 +55,8 @@ func Of(v interface{ LocalAddr() netip.AddrPort }) Transport {
 type Node struct {
 	Addr     func() netip.AddrPort     // returns the advertised address, and does not wait
 	IsMember func(netip.AddrPort) bool // does not wait
-	// Broken is told of a connection that has ended without notice. It may wait.
+	// Broken is told of a connection that the other side's system has closed without notice, but
+	// not of one that was reset or has timed out. It may wait.
 	Broken func(netip.AddrPort)
 	// Stranger is told of a node on another transport. The port is 0 if that has called us. It may
 	// wait.

@@ -131,17 +131,34 @@ func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
 func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 	t.Parallel()
 	byICMP := fmt.Errorf("%w: %w", tcp.ErrRejected, syscall.ECONNREFUSED)
-	for _, c := range []struct {
-		err       error
-		isIgnored bool
-		isDeath   bool
-	}{{byICMP, false, false}, {syscall.ECONNREFUSED, true, false}, {syscall.ECONNREFUSED, false, true}} {
-		nodetest.InRack(t, 4, func(t *testing.T, r *nodetest.Rack) {
-			r.Reject(3, c.err, 4*time.Second)
+	for _, err := range []error{byICMP, syscall.ECONNREFUSED} {
+		overBothTransports(t, 4, func(t *testing.T, r *nodetest.Rack) {
+			r.Reject(3, err, 4*time.Second)
 			time.Sleep(10 * time.Second)
-			assert.Equal(t, fmt.Sprintf("with %+v it was down", c), r.Seen[0].Kinds(parttest.Addr(3)) != "", c.isDeath)
-		}, func(config *selkie.Config) { config.Protocol.IgnoreRefusals = c.isIgnored })
+			for i := range r.Nodes {
+				r.WantSeen(i, "")
+			}
+			assert.Must(t, r.Nodes[3].Close())
+			assert.AtMost(t, "until a real kill is known", r.Until(3, []int{3}, nodetest.IsDownMember), time.Second)
+		})
 	}
+}
+
+// Rule 11.2. A system resets the streams that a killed process has left with unread data.
+func TestKilledProcessWhoseStreamsAreAllResetIsFoundAsADeadMachine(t *testing.T) {
+	t.Parallel()
+	overBothTransports(t, 4, func(t *testing.T, r *nodetest.Rack) {
+		r.Network.ResetConnections()
+		assert.Must(t, r.Nodes[3].Close())
+		assert.AtMost(t, "until it is down", r.Until(3, []int{3}, nodetest.IsDownMember), 7*time.Second)
+	})
+}
+
+// overBothTransports runs a test in a rack with UDP and TCP, and in one with only TLS.
+func overBothTransports(t *testing.T, size int, test func(*testing.T, *nodetest.Rack)) {
+	t.Helper()
+	nodetest.InRack(t, size, test)
+	nodetest.InRack(t, size, test, withOnlyTLS(t))
 }
 
 func TestTCPThatIsClosedOnAnIdleClusterIsAProblem(t *testing.T) {

@@ -1,8 +1,11 @@
 package tcp
 
 import (
+	"fmt"
 	"io"
+	"net"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,9 +65,28 @@ func TestAStallBeyondAProxyEndsTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newPingingEnd(t, welcome, time.Hour)
 		e.sendFor(9 * time.Second)
-		assert.Equal(t, "broken connections", len(e.broken), 1)
+		assert.Equal(t, "broken connections", len(e.broken), 0) // A timeout is no sign of a death.
 		assert.Equal(t, "open connections", e.Status().Conns, 0)
 	})
+}
+
+// A firewall resets a connection or lets it time out, and the system tells only one call of that.
+func TestOnlyAPlainEndCountsAsClosedByThePeer(t *testing.T) {
+	for _, test := range []struct {
+		readErr, writeErr error
+		want              bool
+	}{
+		{io.EOF, net.ErrClosed, true},
+		{io.ErrUnexpectedEOF, syscall.EPIPE, true},
+		{syscall.ECONNRESET, net.ErrClosed, false},
+		{io.EOF, syscall.ECONNRESET, false},
+		{io.EOF, syscall.ETIMEDOUT, false},
+		{nil, nil, false},
+	} {
+		p := &packets{isDone: make(chan struct{}), writeErr: test.writeErr}
+		close(p.isDone)
+		assert.Equal(t, fmt.Sprint(test.readErr, " and ", test.writeErr), p.wasClosedByPeer(t.Context(), test.readErr), test.want)
+	}
 }
 
 func TestPingsAreRareAndKeepAConnectionThatWorks(t *testing.T) {

@@ -176,7 +176,7 @@ func TestASlowDialReplacesOnlyAConnectionThatHasEnded(t *testing.T) {
 		assert.Equal(t, "kept", a.routeTo(b) == old, true)
 		old.close()
 		elapse(dialTime)
-		assert.Equal(t, "broken connections", len(a.broken), 1)
+		assert.Equal(t, "broken connections", len(a.broken), 0) // It was not the peer that closed it.
 		assert.Equal(t, "connected", a.routeTo(b) != nil, true)
 	})
 }

@@ -307,7 +307,7 @@ func TestPeerThatStopsReadingDelaysNobody(t *testing.T) {
 				t.Error("another member had to wait")
 			}
 			time.Sleep(patience + time.Millisecond)
-			if s := a.Status(); s.Conns != 1 || len(a.broken) != 1 || !isReading && (refused == 0 || int(s.Dropped)+refused != 1001) {
+			if s := a.Status(); s.Conns != 1 || len(a.broken) != 0 || !isReading && (refused == 0 || int(s.Dropped)+refused != 1001) {
 				t.Errorf("%+v; %d were refused, and %d connections broken", s, refused, len(a.broken))
 			}
 		})

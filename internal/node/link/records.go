@@ -188,10 +188,14 @@ func (r *watchedReader) Read(b []byte) (int, error) {
 	return size, err
 }
 
+// ErrClosedByPeer is the error of a stream that the other side's system has closed, without an
+// announcement. A stream that was reset or has timed out has another error.
+var ErrClosedByPeer = fmt.Errorf("%w", errBroken)
+
 // broken turns an end that was not announced into an error.
 func broken(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return errBroken
+		return ErrClosedByPeer
 	}
 	return err
 }

@@ -102,7 +102,8 @@ const (
 // system uses this number.
 const windowsReset = syscall.Errno(10054)
 
-func isReset(err error) bool {
+// IsReset reports whether an error says that a connection was reset.
+func IsReset(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, windowsReset)
 }
 
@@ -153,7 +154,7 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 		defer question.watchdog.stop()
 	}
 	for try := range streamTries {
-		if err = s.askKept(ctx, to, question, handle); !errors.Is(err, errUnhandled) && !isReset(err) {
+		if err = s.askKept(ctx, to, question, handle); !errors.Is(err, errUnhandled) && !IsReset(err) {
 			break
 		}
 		if err := chans.Sleep(ctx, rand.N(streamRest<<min(try, 4))); err != nil {

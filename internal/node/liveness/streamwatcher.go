@@ -3,6 +3,7 @@ package liveness
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"time"
 
@@ -43,6 +44,7 @@ type holdRecords interface {
 type heldStream struct {
 	*link.Held
 	self, peer swim.ID
+	peerSystem peerSystem
 	isOurs     bool
 	isAnswered bool            // We have sent our first message.
 	written    <-chan struct{} // written is closed when all messages so far are written. It is nil before the first.
@@ -75,7 +77,7 @@ func (h *streamWatcher) follow() {
 	h.openIfDue()
 	for _, s := range h.open {
 		if !s.isAnswered {
-			h.write(s, link.KindHold, nil)
+			h.write(s, link.KindHold, holdBody(runtime.GOOS))
 		}
 	}
 }
@@ -133,7 +135,8 @@ func (h *streamWatcher) dial(ctx context.Context, s *heldStream) (*link.Held, li
 	if err := h.features.Greet(ctx, s.peer); err != nil {
 		return nil, link.Message{}, err
 	}
-	held, answer, err := h.requests.Streams().Hold(ctx, s.peer, link.AppendMessage(nil, link.KindHold, s.self, s.peer))
+	question := append(link.AppendMessage(nil, link.KindHold, s.self, s.peer), holdBody(runtime.GOOS)...)
+	held, answer, err := h.requests.Streams().Hold(ctx, s.peer, question)
 	if err == nil && (answer.Kind != link.KindHold || answer.From != s.peer) {
 		err = errDeclined
 	}
@@ -144,6 +147,7 @@ func (h *streamWatcher) opened(s *heldStream, held *link.Held, answer link.Messa
 	h.take(s, answer)
 	if err == nil {
 		s.Held = held
+		s.peerSystem = peerSystemOf(answer.Body)
 		if h.open = append(h.open, s); s == h.ours {
 			h.handle(s.peer, swim.StreamOpened)
 		}
@@ -159,7 +163,7 @@ func (h *streamWatcher) opened(s *heldStream, held *link.Held, answer link.Messa
 
 // serve holds the stream of another member until it ends. Any goroutine but the loop may call it.
 func (h *streamWatcher) serve(stream *link.Stream, m link.Message) {
-	s := &heldStream{Held: stream.Hold(), self: m.To, peer: m.From}
+	s := &heldStream{Held: stream.Hold(), self: m.To, peer: m.From, peerSystem: peerSystemOf(m.Body)}
 	defer s.Close()
 	h.env.DoIfOpen(func() {
 		taken := slices.DeleteFunc(slices.Clone(h.open), func(o *heldStream) bool { return o.isOurs })
@@ -184,6 +188,8 @@ func (h *streamWatcher) read(s *heldStream, held *link.Held) {
 			}
 			if err != nil {
 				h.env.Log().Debug("held stream broken", "member", s.peer.Addr(), "error", err)
+			}
+			if s.peerSystem.hasClosed(err) {
 				h.handle(s.peer, swim.StreamBroken)
 			}
 			h.remove(s)

@@ -26,7 +26,7 @@ func (t *timing) on(f *pflag.FlagSet) {
 	f.DurationVar(&t.probeRTT, "probe-rtt", 0, "how long to wait for a reply before asking other members to probe (default set by --profile, or half of a given --probe-period)")
 	f.DurationVar(&t.longestPause, "longest-pause", 0, "how long a member may be silent before it is declared down (default set by --profile, or 5 times a given --probe-period)")
 	f.DurationVar(&t.restartGrace, "restart-grace", 0, "how long a killed member may take to restart without being declared down; 0s declares it down at once (default 750ms, less with a --probe-rtt below 500ms)")
-	f.BoolVar(&t.ignoreRefusals, "ignore-refusals", false, "do not treat a refused connection as proof that a process is gone; for firewalls that reject connections")
+	f.BoolVar(&t.ignoreRefusals, "ignore-refusals", false, "do not treat a refused connection as proof that a process is gone; killed processes are then found as late as dead machines")
 	f.IntVar(&t.suspicion, "suspicion", 0, "probe periods that a suspect has to answer, scaled up above ten members (default set by --profile)")
 	f.IntVar(&t.maxPacket, "max-packet", 0, "largest packet to send (default 1400)")
 }
