@@ -54,7 +54,7 @@ func New(cfg Config) *Manager {
 		set:            set,
 		registry:       newRegistry(announcer, cfg.Self, cfg.Log),
 		ports:          newPortWatcher(announcer, set.checked, cfg),
-		drainer:        &drainer{file: file, recheck: set.recheck, stopOffers: announcer.detach, log: cfg.Log},
+		drainer:        &drainer{file: file, recheck: set.recheck, log: cfg.Log},
 		serviceDrainer: &serviceDrainer{announcer: announcer, file: file, recheck: set.recheckNamed, log: cfg.Log},
 	}
 }
