@@ -24,7 +24,12 @@ type doubt struct {
 	writers      map[uint64]bool
 	// added has what we have written to each merged value, without the doubted value before.
 	added map[fullKey][]byte
+	// trustAt is the running time from which an agreement ends the doubt, or 0 before the first.
+	trustAt time.Duration
 }
+
+// settleTime is for how long members that have moved together may have met only each other.
+const settleTime = 10 * time.Second
 
 type fullKey struct{ name, key string }
 
@@ -43,6 +48,9 @@ func (s *Store) Origin() Origin {
 	return o
 }
 
+// HasMetOthers reports whether the copy was ever part of a cluster of several members.
+func (s *Store) HasMetOthers() bool { return s.past.since != 0 }
+
 // Doubt notes that the entries from an origin may be of another cluster. It does nothing if the
 // store is empty.
 func (s *Store) Doubt(o Origin) {
@@ -58,8 +66,18 @@ func (s *Store) Doubt(o Origin) {
 // IsDoubted reports whether the store has entries that may be of another cluster.
 func (s *Store) IsDoubted() bool { return s.doubt != nil }
 
-// Trust ends the doubt, and keeps all entries.
-func (s *Store) Trust() { s.doubt = nil }
+// Confirm notes that a doubted store agrees with another member. Once that has lasted for a while,
+// it ends the doubt and keeps all entries. It reports whether it has done so.
+func (s *Store) Confirm() (isTrusted bool) {
+	if s.doubt.trustAt == 0 {
+		s.doubt.trustAt = s.past.ran + settleTime
+	}
+	if s.past.ran < s.doubt.trustAt {
+		return false
+	}
+	s.doubt = nil
+	return true
+}
 
 // isDoubted reports whether an entry is from before the change of keys. A member of that time may
 // have gone on writing after we stopped.
@@ -111,6 +129,8 @@ func (s *Store) DropDoubted(now time.Time) {
 		}
 	}
 	s.doubt = nil
+	// If the cluster gets the entries from somebody else, our copy must not differ for long.
+	s.shunned.until = s.past.ran + 2*settleTime
 	s.past = past{ran: s.past.ran}
 	if s.Save != nil {
 		s.Save(s.past.record())

@@ -1,6 +1,8 @@
 package keeping
 
 import (
+	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -26,6 +28,8 @@ func (w *world) experiment(machine int, options ...option) {
 	time.Sleep(10 * time.Second)
 	m.leave()
 }
+
+func (m *member) count() int { return len(maps.Collect(m.Map("settings").All())) }
 
 func wantSetAside(t *testing.T, moved *member, cluster ...*member) {
 	t.Helper()
@@ -81,6 +85,75 @@ func TestAnExperimentDoesNotOverwriteAClusterWhoseSeedsListItsMachine(t *testing
 		cluster := w.cluster(2, seeds(0, 1))
 		w.experiment(5, w.home(5))
 		wantSetAside(t, w.start(5, w.home(5), seeds(0, 1, 5)), cluster...)
+	})
+}
+
+// Machines 5 and 6 were the experiment, with 5 as the seed.
+func TestAnExperimentOfTwoOverwritesNothing(t *testing.T) {
+	for name, move := range map[string]func(*world) []*member{
+		"only the first gets the new seed": func(w *world) []*member {
+			first := w.start(5, w.home(5), seeds(0))
+			time.Sleep(3 * time.Second)
+			return []*member{first, w.start(6, w.home(6), seeds(5))}
+		},
+		"the second waits for the first": func(w *world) []*member {
+			second := w.start(6, w.home(6), seeds(5))
+			time.Sleep(time.Minute)
+			return []*member{second, w.start(5, w.home(5), seeds(0))}
+		},
+		"both list all members": func(w *world) []*member {
+			return []*member{w.start(5, w.home(5), seeds(0, 5, 6)), w.start(6, w.home(6), seeds(0, 5, 6))}
+		},
+	} {
+		for _, isOlder := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s/the cluster is older: %v", name, isOlder), func(t *testing.T) {
+				inWorld(t, func(t *testing.T, w *world) {
+					var all []*member
+					if isOlder {
+						all = w.cluster(1)
+					}
+					first := w.start(5, w.home(5))
+					w.experiment(6, w.home(6), seeds(5))
+					first.leave()
+					if !isOlder {
+						all = w.cluster(1)
+					}
+					all = append(all, move(w)...)
+					time.Sleep(90 * time.Second)
+					wantRate(t, "100", all...)
+					for _, m := range all {
+						assert.Equal(t, "the entries of "+m.Self().Name(), m.count(), all[0].count())
+					}
+					if isOlder {
+						assert.Equal(t, "the entries of the cluster", all[0].count(), 1)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAClusterRestartsWithItsDefaultDirectoriesAndItsLastWrite(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		start := func() (all []*member) {
+			for i := range 3 {
+				all = append(all, w.start(i, w.home(i), seeds(0, 1, 2)))
+			}
+			time.Sleep(30 * time.Second)
+			return all
+		}
+		all := start()
+		all[0].setRate("1")
+		time.Sleep(5 * time.Second)
+		all[0].kill()
+		all[1].kill()
+		all[2].setRate("100")
+		time.Sleep(5 * time.Second)
+		all[2].kill()
+		for _, m := range start() {
+			wantRate(t, "100", m)
+			assert.Equal(t, "the problem", nodetest.ProblemOf(m.Node, selkie.ProblemSetAside), "")
+		}
 	})
 }
 

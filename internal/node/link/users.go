@@ -19,7 +19,7 @@ import (
 var ErrOtherUser error = tcplink.Refusal(concern.OtherUser.With(OtherUser))
 
 // OtherUser says so about an address.
-const OtherUser = "belongs to another user of this machine, and a cluster without a key admits only its own user"
+const OtherUser = "belongs to another user of this machine, and without a key both need --insecure or Config.Insecure"
 
 // errNoOwner means that a sender has no socket on this machine, or no longer has one.
 var errNoOwner = errors.New("selkie: the sender is not a process of this user")

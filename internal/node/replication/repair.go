@@ -67,8 +67,7 @@ func (m *Maps) noteAgreement() {
 	}
 	m.With(func(s *replica.Store) {
 		s.EndEarly()
-		if s.IsDoubted() {
-			s.Trust()
+		if s.IsDoubted() && s.Confirm() {
 			m.cfg.DoubtEnded()
 		}
 	})

@@ -102,10 +102,10 @@ func (s *Dir) Doubt(store *replica.Store, writerOf func(addr string) uint64) {
 	}
 }
 
-// DoubtImplicit tells the store if its entries were loaded from an implicit directory, and all
-// seeds so far are new. The user has not asked to keep those entries, and may not know of them.
+// DoubtImplicit tells the store if its entries were loaded from an implicit directory, and the
+// seeds may lead to another cluster. The user has not asked to keep those entries, and may not know of them.
 func (s *Dir) DoubtImplicit(store *replica.Store, writerOf func(addr string) uint64) {
-	if s.cfg.claim == nil || !s.trail.beginDoubtIfAllNew() {
+	if s.cfg.claim == nil || !s.trail.beginDoubt(store.HasMetOthers()) {
 		return
 	}
 	o := store.Origin()

@@ -73,11 +73,13 @@ func (t *trail) note(name string, others []swim.ID, isSelf bool) {
 // is held.
 func (t *trail) areAllNew() bool { return t.former != nil && len(t.present) > 0 && !t.isLinked }
 
-// beginDoubtIfAllNew reports whether the seeds give the first reason for a doubt.
-func (t *trail) beginDoubtIfAllNew() bool {
+// beginDoubt reports whether the seeds give the first reason for a doubt. If the copy was shared,
+// any seed does, because a former member may have moved to another cluster.
+func (t *trail) beginDoubt(wasShared bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.isInDoubt || !t.areAllNew() {
+	hasReason := t.areAllNew() || (wasShared && len(t.present) > 0)
+	if t.isInDoubt || !hasReason {
 		return false
 	}
 	t.isInDoubt = true
