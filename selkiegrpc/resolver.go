@@ -21,6 +21,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"strings"
 	"sync/atomic"
 
@@ -61,6 +62,13 @@ type Builder struct {
 
 // Scheme implements [resolver.Builder].
 func (Builder) Scheme() string { return name }
+
+// OverrideAuthority implements [resolver.AuthorityOverrider]. It leaves the label out of LABEL.NAME,
+// so that a server needs only a certificate for the name of its service.
+func (Builder) OverrideAuthority(target resolver.Target) string {
+	selector := target.Endpoint()
+	return url.PathEscape(selector[strings.LastIndexByte(selector, '.')+1:])
+}
 
 // Build implements [resolver.Builder].
 func (b Builder) Build(target resolver.Target, conn resolver.ClientConn, options resolver.BuildOptions) (resolver.Resolver, error) {

@@ -16,6 +16,7 @@ const REPORT_INTERVAL_MS = 5_000;
 const REGISTER_INTERVAL_MS = 1_000;
 const LEASE_WAIT_SECONDS = 30;
 const MAX_FINISH_MS = 90_000;
+const CLOCK_CHECK_MS = 100; // A timer alone would miss a suspend of the machine.
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024; // A whole map arrives as one line.
 
 /** A StatusError is an answer whose status is not 200. */
@@ -150,11 +151,16 @@ export class Agent {
     let timer = failAfter(request, STREAM_OPEN_TIMEOUT_MS);
     try {
       const response = await responseTo(request);
+      const isEventStream = response.headers['content-type'] === 'text/event-stream';
       for await (const chunk of response) {
         // The time that the caller spends on a value does not count as the agent's silence.
         clearTimeout(timer);
         for (const line of splitter.split(chunk)) {
-          yield JSON.parse(line);
+          if (!isEventStream) {
+            yield JSON.parse(line);
+          } else if (line.startsWith('data:')) {
+            yield JSON.parse(line.slice('data:'.length));
+          }
         }
         timer = failAfter(request, this.#options.silenceMs ?? 45_000);
       }
@@ -186,6 +192,8 @@ export class Agent {
     const ca = caFile ? await readFile(caFile) : undefined;
     const prefix = this.#origin.pathname.replace(/\/$/, '');
     const protocol = this.#origin.protocol === 'https:' ? https : http;
+    // The request would report the abort before its caller has added a listener, and end the process.
+    signal?.throwIfAborted();
     const request = protocol.request(this.#origin, {
       method,
       path: `${prefix}/api/v1/${route}`,
@@ -330,8 +338,21 @@ export function workerFor(key, endpoints) {
 
 /**
  * @typedef {{token: number, valid_seconds: number, give_way?: boolean, failure?: string}} Answer
- * @typedef {Answer & {deadline: number}} Grant The deadline is a time of performance.now().
+ * @typedef {Answer & {sentAt: number, sentAtWall: number}} Grant The times of its request are those
+ *   of performance.now() and Date.now().
  */
+
+/**
+ * Returns the milliseconds for which a grant is still valid, by whichever clock allows less. The
+ * monotonic clock stops during a suspend, and the wall clock can be set back.
+ *
+ * @param {Grant} grant
+ * @returns {number}
+ */
+function timeLeft(grant) {
+  const elapsed = Math.max(performance.now() - grant.sentAt, Date.now() - grant.sentAtWall);
+  return grant.valid_seconds * 1000 - elapsed;
+}
 
 /**
  * Contends for a lease until the signal aborts, and runs the work each time it gets the lease. It
@@ -416,7 +437,7 @@ class Claim {
         await this.#agent.call('POST', this.#route, waiting, { timeoutMs, signal });
         // The wait counts against the first grant, which may therefore have run out already.
         const grant = await this.#renew();
-        if (performance.now() < grant.deadline) {
+        if (timeLeft(grant) > 0) {
           return grant;
         }
       } catch (error) {
@@ -470,9 +491,10 @@ class Claim {
   /** @returns {Promise<Grant>} */
   async #renew() {
     const sentAt = performance.now();
+    const sentAtWall = Date.now();
     const body = await this.#agent.call('POST', this.#route, this.#fields);
     const answer = /** @type {Answer} */ (body);
-    return { ...answer, deadline: sentAt + answer.valid_seconds * 1000 };
+    return { ...answer, sentAt, sentAtWall };
   }
 }
 
@@ -494,7 +516,7 @@ class Tenure {
 
   /** @returns {boolean} */
   isValid() {
-    return !this.#lost.signal.aborted && performance.now() < this.#grant.deadline;
+    return !this.#lost.signal.aborted && timeLeft(this.#grant) > 0;
   }
 
   /**
@@ -537,11 +559,21 @@ class Tenure {
       return;
     }
     this.#grant = grant;
-    clearTimeout(this.#expiryTimer);
-    this.#expiryTimer = setTimeout(() => this.end(), grant.deadline - performance.now());
+    this.#watchClocks();
     if (grant.give_way) {
       this.askToFinish();
     }
+  }
+
+  /** @returns {void} */
+  #watchClocks() {
+    clearTimeout(this.#expiryTimer);
+    const left = timeLeft(this.#grant);
+    if (left <= 0) {
+      this.end();
+      return;
+    }
+    this.#expiryTimer = setTimeout(() => this.#watchClocks(), Math.min(left, CLOCK_CHECK_MS));
   }
 
   /** @returns {void} */

@@ -155,6 +155,48 @@ test('a missing name and an address without a scheme are refused', LIMIT, async 
   assert.throws(() => new Agent('unix://'), TypeError);
 });
 
+for (const { what, step, isValid } of [
+  { what: 'ends when a suspend moves only the wall clock', step: 60_000, isValid: false },
+  { what: 'outlasts a wall clock that is set back', step: -60_000, isValid: true },
+]) {
+  test(`a lease ${what}`, LIMIT, async (t) => {
+    const shutdown = new AbortController();
+    const agent = await fakeAgent(t, (response) => {
+      response.end(JSON.stringify(GRANT));
+    });
+    /** @type {boolean[]} */
+    const seen = [];
+    /** @param {Lease} lease */
+    const work = async (lease) => {
+      const now = Date.now;
+      seen.push(lease.isValid());
+      t.mock.method(Date, 'now', () => now() + step);
+      seen.push(lease.isValid());
+      shutdown.abort();
+    };
+    await lead(agent, { name: 'job' }, work, shutdown.signal);
+    assert.deepEqual(seen, [true, isValid]);
+  });
+}
+
+test('a call with an aborted signal fails, and does not end the process', LIMIT, async (t) => {
+  const agent = await fakeAgent(t, (response) => {
+    response.end('{}');
+  });
+  const call = agent.call('GET', 'self', undefined, { signal: AbortSignal.abort() });
+  await assert.rejects(call, { name: 'AbortError' });
+});
+
+test('a watch follows the server-sent events of the members', LIMIT, async (t) => {
+  const agent = await fakeAgent(t, (response) => {
+    response.setHeader('Content-Type', 'text/event-stream');
+    response.write(': still here\n\nid: a-1\nevent: snapshot\ndata: {"kind":"snapshot"}\n\n');
+  });
+  const events = agent.watch('events', t.signal);
+  assert.deepEqual((await events.next()).value, { kind: 'snapshot' });
+  await events.return(undefined);
+});
+
 test('the failures of one route hide none of another', () => {
   /** @type {string[]} */
   const routes = [];

@@ -50,6 +50,10 @@ func TestProgramOfTheReadmeJoinsItsAgent(t *testing.T) {
 		return nil
 	})
 
+	see := m.start(m.command(strings.Fields(part(t, readme, `^(selkie see.*)`))...))
+	see.await(`http://127.0.0.1:\d+/`)
+	see.Stop()
+
 	program := m.start(m.command("program"))
 	program.await(`INFO started`)
 	program.await(`^snapshot`)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -90,7 +91,7 @@ func (s *service) wantNotice(want string) {
 	s.t.Helper()
 	b := make([]byte, 100)
 	assert.Must(s.t, s.notices.SetDeadline(time.Now().Add(waitLimit/2)))
-	if size, _, err := s.notices.ReadFrom(b); err != nil || string(b[:size]) != want {
+	if size, _, err := s.notices.ReadFrom(b); err != nil || !strings.HasPrefix(string(b[:size])+"\n", want+"\n") {
 		s.t.Fatalf("the notice is %q, want %s: %v", b[:size], want, err)
 	}
 }
@@ -168,4 +169,15 @@ func TestServiceWithWrongSettingsIsNotRestarted(t *testing.T) {
 	s.add(`colour = "red"`)
 	_, err := s.try(s.words("ExecStart")...)
 	wantError(t, "start", err, "exit status "+s.line("RestartPreventExitStatus")+":")
+}
+
+func TestServiceAsksForTheTimeThatItsDrainNeeds(t *testing.T) {
+	t.Parallel()
+	s := newService(newMachines(t, "cache-5 10.0.0.5")[0], selkie.NewKey())
+	s.add(`service = ["web=8080"]` + "\n" + `drain-time = "1h"`)
+	s.start()
+	s.main.Signal(syscall.SIGTERM)
+	needed := time.Hour + api.DefaultLeaveTimeout + api.EndTime + time.Second
+	s.wantNotice(fmt.Sprint("STOPPING=1\nEXTEND_TIMEOUT_USEC=", needed.Microseconds()))
+	s.main.Stop()
 }

@@ -21,7 +21,7 @@ func (s *Server) serveBatches(w http.ResponseWriter, r *http.Request, m watchabl
 		refuseUnknown(w, "maps", unknown)
 		return
 	}
-	s.serveStream(w, "application/jsonl", func(out stream) { watchBatches(r.Context(), out, m) })
+	s.serveStream(w, r, "application/jsonl", func(out stream) { watchBatches(r.Context(), out, m) })
 }
 
 func watchBatches(ctx context.Context, out stream, m watchable) {

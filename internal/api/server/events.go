@@ -17,7 +17,7 @@ const keepAlive = 30 * time.Second
 // getEvents streams events to a client, beginning after the one in Last-Event-ID. If some of them
 // are no longer available, a snapshot follows the available ones.
 func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
-	s.serveStream(w, "text/event-stream", func(out stream) { s.sendEvents(out, r) })
+	s.serveStream(w, r, "text/event-stream", func(out stream) { s.sendEvents(out, r) })
 }
 
 // joinPoll is how often a stream that began with an incomplete snapshot looks whether the member

@@ -22,7 +22,7 @@ func IsWatch(w http.ResponseWriter, r *http.Request) (isWatch, isValid bool) {
 
 // ServeLines answers with a stream that has one line of JSON for each value of a sequence.
 func ServeLines[T any](s *Server, w http.ResponseWriter, r *http.Request, watch func(context.Context) iter.Seq[T]) {
-	s.serveStream(w, "application/jsonl", func(out stream) {
+	s.serveStream(w, r, "application/jsonl", func(out stream) {
 		sendEach(r.Context(), out, watch, func(value T) error {
 			line, err := escape.Marshal(value)
 			if err != nil {

@@ -93,29 +93,17 @@ func parametersOf(r *http.Request) iter.Seq2[string, string] {
 	}
 }
 
-// withServiceParameters rejects other registries' filter parameters, or callers would mistake the
-// full list for matches.
-func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
-	h = withParameters("all", "watch", "key")(h)
-	return func(w http.ResponseWriter, r *http.Request) {
-		for name := range parametersOf(r) {
-			if slices.Contains([]string{"tag", "tags", "label", "labels", "zone", "filter", "node-meta", "dc"}, strings.ToLower(name)) {
-				refuseInvalid(w, fmt.Errorf("the parameter %s selects nothing: ask for /api/v1/services/LABEL.NAME", name))
-				return
-			}
-		}
-		h(w, r)
-	}
-}
-
 // withParameters passes only the known query parameters to a handler, once each and with lower-case
 // names. known[0] selects what the route reads. If it is absent, an unknown parameter that looks
-// like a mistake for a missing one is rejected. Other unknown parameters are ignored, because a
-// read-only request is valid without any.
+// like a mistake for a missing one is rejected, and so is any that looks like a filter. Other
+// unknown parameters are ignored, because a read-only request is valid without any.
 func withParameters(known ...string) func(http.HandlerFunc) http.HandlerFunc {
 	return func(h http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			values, err := readParameters(r, known)
+			if err == nil {
+				err = checkFilters(r, known)
+			}
 			if err != nil {
 				refuseInvalid(w, err)
 				return

@@ -129,6 +129,8 @@ func (s *Server) register(mux *http.ServeMux, row route) {
 	h := s.handlerOf(row)
 	if row.check != nil {
 		h = row.check(h)
+	} else if row.isGet() && !row.isOpen {
+		h = withoutFilters()(h)
 	}
 	mux.Handle(row.pattern, s.cfg.Changes.wrap(row, h))
 }

@@ -307,12 +307,14 @@ var routeTable = []route{
 		pattern:   "GET /api/v1/overview/service",
 		handler:   (*Server).getServiceOverview,
 		role:      RoleRead,
+		check:     withoutFilters("name"),
 		isForPage: true,
 	},
 	{
 		pattern:   "GET /api/v1/overview/maps",
 		handler:   (*Server).getMapsOverview,
 		role:      RoleRead,
+		check:     withoutFilters("name", "key"),
 		isForPage: true,
 	},
 	{

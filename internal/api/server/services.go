@@ -57,7 +57,7 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		refuseUnknown(w, "services", err)
 	case q.watch:
-		s.serveStream(w, "application/jsonl", func(out stream) { s.watchServices(r.Context(), out, q) })
+		s.serveStream(w, r, "application/jsonl", func(out stream) { s.watchServices(r.Context(), out, q) })
 	default:
 		Answer(w, offers)
 	}

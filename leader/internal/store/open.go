@@ -73,6 +73,9 @@ func create(path string) error {
 }
 
 func (s *Store) load(tx *bbolt.Tx) error {
+	if err := checkPages(tx, s.file); err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
 	state, log := tx.Bucket(bucketState), tx.Bucket(bucketLog)
 	if state == nil {
 		return fmt.Errorf("%w: its file has no version", ErrDamaged)

@@ -137,7 +137,7 @@ func TestDamageIsFoundAndNeverPanics(t *testing.T) {
 		if got := summary(s); got != before && got != after {
 			t.Errorf("round %d opened as %s", round, got)
 		}
-		s.Save(appended(4, 101, 101)) // it fails if bbolt's list of free pages is damaged
+		assert.Must(t, s.Save(appended(4, 101, 101)))
 		s.Close()
 	}
 	assert.Equal(t, "much damage was found", found > 100, true)

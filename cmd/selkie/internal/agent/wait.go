@@ -46,9 +46,12 @@ func (g *agent) wait() error {
 			g.dump()
 		}
 	}()
-	stopping := sync.OnceFunc(func() { manager.Tell("STOPPING=1") })
+	var told sync.Once
+	stopping := func(drain time.Duration) {
+		told.Do(func() { manager.TellStopping(drain + time.Duration(signals.limit.Load())) })
+	}
 	left, moved := g.awaitEnd(input, stopping)
-	stopping()
+	stopping(0)
 	signals.mustEnd()
 	var err error
 	switch {
@@ -65,8 +68,8 @@ func (g *agent) wait() error {
 }
 
 // awaitEnd returns when it is time to leave, the agent has left, or it has to start again at a new
-// address. It calls stopping if a drain comes first.
-func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool, moved *settings.Move) {
+// address. It calls stopping with the time of a drain that comes first.
+func (g *agent) awaitEnd(input <-chan struct{}, stopping func(drain time.Duration)) (left bool, moved *settings.Move) {
 	for {
 		select {
 		case <-g.left:
@@ -79,7 +82,7 @@ func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool, mov
 			g.log.Info("leaving")
 			return false, nil
 		case wait := <-g.signals.drain:
-			stopping()
+			stopping(wait)
 			if err := g.services.DrainToEnd(); err != nil {
 				g.log.Error("not drained", "error", err)
 			}

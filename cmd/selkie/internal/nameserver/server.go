@@ -22,6 +22,8 @@ const (
 	maxAnswering = 1024
 	// patience is how long a TCP client may take to ask, and to take an answer.
 	patience = 2 * time.Second
+	// acceptPause is the time between failed attempts to accept a connection.
+	acceptPause = 100 * time.Millisecond
 	// startWait is how long after the start a query may wait for the node to join. Some clients,
 	// such as nginx, fail a request at the first SERVFAIL, and a restarted agent usually knows its
 	// cluster within milliseconds.
@@ -212,6 +214,9 @@ type impatientListener struct{ net.Listener }
 
 func (l impatientListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
+	if err != nil && !errors.Is(err, net.ErrClosed) {
+		time.Sleep(acceptPause) // Package dns tries again at once, as when no file descriptor is free.
+	}
 	if err != nil {
 		return nil, err
 	}

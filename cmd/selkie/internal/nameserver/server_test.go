@@ -5,7 +5,9 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -146,4 +148,18 @@ func serveConstant(b *testing.B, answer *dns.Msg) (at string) {
 		_ = dns.ActivateAndServe(nil, socket, dns.HandlerFunc(func(w dns.ResponseWriter, _ *dns.Msg) { _ = w.WriteMsg(answer) })) // ends with the socket
 	}()
 	return socket.LocalAddr().String()
+}
+
+// An exhaustedListener has no file descriptor for its next connection.
+type exhaustedListener struct{ net.Listener }
+
+func (exhaustedListener) Accept() (net.Conn, error) { return nil, syscall.EMFILE }
+
+func TestAFailedAcceptIsNotRepeatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		_, err := impatientListener{exhaustedListener{}}.Accept()
+		assert.WantError(t, "accepting", err, syscall.EMFILE)
+		assert.Equal(t, "the pause", time.Since(began), acceptPause)
+	})
 }

@@ -136,6 +136,9 @@ func (t *Tap) serve(w http.ResponseWriter, r *http.Request, ended <-chan struct{
 	defer t.unsubscribe(reader)
 	t.log.Debug("a client reads the log")
 	server.SetStreamHeaders(w, "application/jsonl")
+	if r.Method == http.MethodHead {
+		return
+	}
 	for control := http.NewResponseController(w); control.Flush() == nil; {
 		select {
 		case <-reader.wake:

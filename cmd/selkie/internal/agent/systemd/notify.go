@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -45,6 +46,12 @@ func (n *Notifier) Tell(state string) {
 		}
 		return err
 	})
+}
+
+// TellStopping says that the agent will have ended within some time. systemd then waits that long,
+// even if the unit's TimeoutStopSec is shorter.
+func (n *Notifier) TellStopping(within time.Duration) {
+	n.Tell(fmt.Sprintf("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", (within + time.Second).Microseconds()))
 }
 
 func (n *Notifier) send(state string) error {
