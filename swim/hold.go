@@ -94,13 +94,24 @@ type holdTarget[ID any] struct {
 type portTest[ID any] struct {
 	id      ID
 	begin   Instant
-	step    int  // the next of testSteps
+	step    int  // the next of its steps
 	isGuess bool // nothing speaks against the member but the death of the one before it
 }
 
 // testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams
-// before its port, so all steps but the last are dials. Their results count until the last one.
-var testSteps = [...]time.Duration{0, 1, 4, 16, 80}
+// before its port, on an overloaded machine by a second or more. So all steps but the last are
+// dials, whose results count until the last one.
+var testSteps = []time.Duration{0, 1, 4, 16, 64, 256, 320}
+
+// guessSteps end sooner, because nothing speaks against the member that is tested.
+var guessSteps = []time.Duration{0, 1, 4, 16, 80}
+
+func (t *portTest[ID]) steps() []time.Duration {
+	if t.isGuess {
+		return guessSteps
+	}
+	return testSteps
+}
 
 const (
 	// maxPortTests bounds holds.tests. The oldest makes way.
@@ -112,7 +123,7 @@ const (
 func (t *portTest[ID]) due(roundTrip time.Duration) Instant { return t.dueOf(t.step, roundTrip) }
 
 func (t *portTest[ID]) dueOf(step int, roundTrip time.Duration) Instant {
-	return t.begin.Add(roundTrip * testSteps[step] / 64)
+	return t.begin.Add(roundTrip * t.steps()[step] / 64)
 }
 
 // follow ends an input. It chooses the next member on the ring. If the last one is gone, others may
@@ -255,7 +266,7 @@ func (h *holds[ID, Addr]) handleTimer() {
 	for i := range h.tests {
 		h.advance(&h.tests[i])
 	}
-	h.tests = slices.DeleteFunc(h.tests, func(t portTest[ID]) bool { return t.step == len(testSteps) })
+	h.tests = slices.DeleteFunc(h.tests, func(t portTest[ID]) bool { return t.step == len(t.steps()) })
 	h.armTests()
 }
 
@@ -264,16 +275,16 @@ func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
 	if t.due(h.cfg.RoundTrip) > h.now {
 		return
 	}
-	for t.step < len(testSteps)-2 && t.dueOf(t.step+1, h.cfg.RoundTrip) <= h.now { // one dial replaces the overdue ones
+	for t.step < len(t.steps())-2 && t.dueOf(t.step+1, h.cfg.RoundTrip) <= h.now { // one dial replaces the overdue ones
 		t.step++
 	}
 	switch slot, active := h.members.activeSlot(t.id); {
 	case !active || !h.watchesStreams():
-		t.step = len(testSteps) - 1
-	case t.step < len(testSteps)-1 && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
+		t.step = len(t.steps()) - 1
+	case t.step < len(t.steps())-1 && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
 		h.suspicions.dialAnyway(h.members.at(slot))
 	}
-	if t.step == len(testSteps)-2 { // the result of the last dial needs its time, however late the event came
+	if t.step == len(t.steps())-2 { // the result of the last dial needs its time, however late the event came
 		t.begin = t.begin.Add(h.now.Sub(t.due(h.cfg.RoundTrip)))
 	}
 	t.step++

@@ -109,17 +109,17 @@ func TestRefusalsCanBeIgnored(t *testing.T) {
 
 // Rule 11.2.
 func TestBrokenStreamIsFollowedByDialsAndAccusesNobody(t *testing.T) {
-	c, ring := newHolder(t, Config{})
+	c, ring := newHolder(t, Config{Period: time.Minute, RoundTrip: 500 * time.Millisecond})
 	caller := ring[3] // its port was never open to us
 	c.HandleStream(caller, StreamBroken, c.out)
 	var times []int
-	for ms := range 1000 {
+	for ms := range 3000 {
 		for range c.dials() {
 			times = append(times, ms)
 		}
 		c.run(time.Millisecond)
 	}
-	equal(t, "dials", fmt.Sprint(times), "[0 8 32 125]")
+	equal(t, "dials", fmt.Sprint(times), "[0 8 32 125 500 2000]")
 	c.HandleDial(caller, DialRefused, c.out) // the test is over
 	c.wantMember(caller.name, caller.name+" alive 0")
 	c.HandleStream(caller, StreamBroken, c.out)

@@ -52,7 +52,7 @@ func TestProgramOfTheReadmeJoinsItsAgent(t *testing.T) {
 
 	see := m.start(m.command(strings.Fields(part(t, readme, `^(selkie see.*)`))...))
 	see.await(`http://127.0.0.1:\d+/`)
-	see.Stop()
+	see.Kill()
 
 	program := m.start(m.command("program"))
 	program.await(`INFO started`)

@@ -47,18 +47,23 @@ func checkPages(tx *bbolt.Tx, file io.ReaderAt) error {
 	if err := w.visit(uint64(tx.Cursor().Bucket().Root())); err != nil {
 		return err
 	}
+	lists := 0
 	for id := metaPages; id < len(w.isUsed); id++ {
 		info, err := tx.Page(id)
 		switch {
 		case err != nil:
 			return err
 		case info.Type == "freelist" && !w.isUsed[id]:
+			lists++
 			if _, err := w.take(uint64(id)); err != nil {
 				return err
 			}
 		case w.isUsed[id] == (info.Type == "free"):
 			return fmt.Errorf("its list of free pages is wrong about page %d", id)
 		}
+	}
+	if lists != 1 {
+		return fmt.Errorf("it has %d lists of free pages", lists)
 	}
 	return nil
 }
