@@ -41,13 +41,14 @@ func (e Endpoint) ListenForGroup(ctx context.Context) (net.Listener, error) {
 	return l, nil
 }
 
-// appSockets returns the app sockets with a name that this user can use. Root and the agent's own
-// user get none, because their commands expect every role.
-func (m machine) appSockets(name string) []Endpoint {
+// appSockets returns the app sockets with a name that this user can use, and whether the user has
+// access to their directory. Root and the agent's own user get neither, because their commands
+// expect every role.
+func (m machine) appSockets(name string) (agents []Endpoint, hasAccess bool) {
 	info, err := os.Lstat(m.appDir())
 	if err != nil || m.user == 0 || m.user == safefile.Owner(info) {
-		return nil
+		return nil, false
 	}
-	agents, _ := answering(m.appDir(), safefile.Owner(info), name) // It fails for users outside the group.
-	return agents
+	agents, err = answering(m.appDir(), safefile.Owner(info), name) // It fails for users outside the group.
+	return agents, err == nil
 }

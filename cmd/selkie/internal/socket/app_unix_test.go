@@ -27,6 +27,16 @@ func TestOnlyOtherUsersFindTheAppSocket(t *testing.T) {
 	}
 }
 
+func TestSearchTellsOfAccessToTheSocketOfAStoppedService(t *testing.T) {
+	m := machine{run: t.TempDir(), user: os.Geteuid() + 1}
+	assert.Equal(t, "the access without the directory", m.look("*.sock").MayUseApp, false)
+	assert.Must(t, os.Mkdir(m.appDir(), 0o750))
+	for user, want := range map[int]bool{0: false, os.Geteuid(): false, os.Geteuid() + 1: true} {
+		m.user = user
+		assert.Equal(t, "the access", m.look("*.sock").MayUseApp, want)
+	}
+}
+
 func TestAppSocketIsNotOpenedWhereOthersCouldReplaceIt(t *testing.T) {
 	dir := t.TempDir()
 	assert.Must(t, os.Chmod(dir, 0o770))

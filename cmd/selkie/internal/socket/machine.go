@@ -176,6 +176,8 @@ type SearchResult struct {
 	Agents []Endpoint
 	Other  string   // the user of the agents, if only root may use them for that user
 	Looked []string // searched directories without agents
+	// MayUseApp says that this user could use the app socket of the system's service, if it ran.
+	MayUseApp bool
 }
 
 // Search finds the running agents whose sockets have a name, which may be a pattern.
@@ -201,7 +203,7 @@ func (m machine) look(name string) SearchResult {
 		s.Looked = append(s.Looked, dir)
 	}
 	if m.user != 0 {
-		s.Agents = m.appSockets(name)
+		s.Agents, s.MayUseApp = m.appSockets(name)
 		return s
 	}
 	for _, pattern := range m.others() {
