@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
 	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api/server"
@@ -146,4 +148,17 @@ func TestHealthAndDoctorAdviseWaitingForAHolderThatShutsDown(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestResumeOnAStandbyWithItsOwnLabelWaitsForTheHolder(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		standby := labelledWeb(80, "ro", servicetag.WaitingStandby)
+		s := startOffering(t, []selkie.Service{standby}, []selkie.Service{leasedWeb("rw", "timeout")})
+		c, err := client.New("http://localhost", client.Options{HTTPClient: &http.Client{Transport: s}})
+		assert.Must(t, err)
+		why, _, err := (&app{remote: &remote{Client: c}}).unusableServices(t.Context(), "web")
+		assert.Must(t, err)
+		assert.Equal(t, "the reason to wait", why, "web is not usable: timeout")
+	})
 }

@@ -149,7 +149,8 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 		if hasOwnDrain && service == "" && s.MemberAddr == self.Member.Addr() {
 			drained = append(drained, s.Name)
 		}
-		return s.MemberAddr != self.Member.Addr() || s.Reason == servicetag.ReadyStandby || s.Name != service && (service != "" || hasOwnDrain)
+		waitsForLease := s.Reason == servicetag.ReadyStandby || s.Reason == servicetag.WaitingStandby
+		return s.MemberAddr != self.Member.Addr() || waitsForLease || s.Name != service && (service != "" || hasOwnDrain)
 	})
 	if len(offers) == 0 && len(leased) > 0 { // This machine is a standby, so only the holder can serve.
 		return whyUnusable(leased), nil, nil

@@ -37,7 +37,7 @@ type announcer struct {
 	drains    map[string]string       // drains has the reason for each drained service.
 	followers map[instanceKey]bool    // These configured or registered instances are offered only with a lease.
 	bindings  map[instanceKey]binding // These instances are followers by their settings.
-	ready     map[instanceKey]int     // ready counts the waiting requests for which each instance could take over.
+	marks     map[markKey]int         // marks counts the waiting requests that give an instance a mark.
 	claimed   []string                // Recent requests for leases named these services, so they can be drained in advance.
 	announced []selkie.Service
 	isPartial bool // Some services did not fit into the tags.
@@ -62,7 +62,7 @@ func newAnnouncer(drains map[string]string, log *slog.Logger) *announcer {
 		log:     log,
 		changed: make(chan struct{}, 1),
 		drains:  make(map[string]string),
-		ready:   make(map[instanceKey]int),
+		marks:   make(map[markKey]int),
 	}
 	maps.Copy(a.drains, drains)
 	return a
@@ -220,21 +220,40 @@ func (a *announcer) follow(claimed []selkie.Service) (isNew bool) {
 	return isNew
 }
 
-// replaceReady replaces the instances that one waiting request announces as ready standbys.
-func (a *announcer) replaceReady(before, after []selkie.Service) {
+// A standbyMark is a reason to announce a standby, which is otherwise left out. It gets no calls
+// either way.
+type standbyMark uint8
+
+const (
+	isReady      standbyMark = iota // The standby could replace a failing holder.
+	hasOwnLabels                    // The standby has a label that the holder lacks.
+)
+
+type markKey struct {
+	instance instanceKey
+	mark     standbyMark
+}
+
+// replaceMarked replaces the instances to which one waiting request gives a mark.
+func (a *announcer) replaceMarked(mark standbyMark, before, after []selkie.Service) {
 	if slices.Equal(before, after) {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, s := range after {
-		a.ready[keyOf(s)]++
+		a.marks[markKey{keyOf(s), mark}]++
 	}
 	for _, s := range before {
-		a.ready[keyOf(s)]--
+		a.marks[markKey{keyOf(s), mark}]--
 	}
-	maps.DeleteFunc(a.ready, func(_ instanceKey, count int) bool { return count == 0 })
+	maps.DeleteFunc(a.marks, func(_ markKey, count int) bool { return count == 0 })
 	a.publishWhatFits()
+}
+
+// shows reports whether an instance has a mark, and callers could connect to it.
+func (a *announcer) shows(s selkie.Service, mark standbyMark) bool {
+	return a.marks[markKey{keyOf(s), mark}] > 0 && a.unreachable[keyOf(s)] == ""
 }
 
 func (a *announcer) checkOffered(name string) error {
@@ -318,8 +337,10 @@ func (a *announcer) merged() (all []selkie.Service) {
 		case s.Token != 0:
 		case bound == alwaysRuns && s.Failure != "" && s.Failure != notChecked:
 			s.Failure = servicetag.UnfitPrefix + s.Failure // It gets no calls, but every member can show it.
-		case a.ready[keyOf(s)] > 0 && a.unreachable[keyOf(s)] == "":
+		case a.shows(s, isReady):
 			s.Failure = servicetag.ReadyStandby
+		case a.shows(s, hasOwnLabels) && s.Failure == "":
+			s.Failure = servicetag.WaitingStandby
 		case bound != unbound || a.followers[keyOf(s)]:
 			continue
 		}

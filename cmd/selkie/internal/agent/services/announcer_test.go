@@ -30,7 +30,7 @@ func TestAStandbyThatCallersCannotReachIsNotReady(t *testing.T) {
 	db := []selkie.Service{{Name: "db", Addr: netip.MustParseAddrPort("0.0.0.0:5432")}}
 	a.update(configured, db)
 	a.follow(db)
-	a.replaceReady(nil, db)
+	a.replaceMarked(isReady, nil, db)
 	assert.Equal(t, "the announced failure", a.services()[0].Failure, servicetag.ReadyStandby)
 
 	a.setUnreachable(map[instanceKey]string{keyOf(db[0]): "listens only on loopback"})

@@ -20,8 +20,8 @@ import (
 const (
 	// standbyPoll is how often a waiting request looks at the holder's offers.
 	standbyPoll = time.Second / 2
-	// readyLinger bridges the gap between two requests of one standby.
-	readyLinger = 3 * time.Second
+	// markLinger bridges the gap between two requests of one standby.
+	markLinger = 3 * time.Second
 )
 
 // A holderState is what other members can see of the holder of a service's lease.
@@ -68,19 +68,29 @@ func (m *Manager) hasReadyStandby(name string) bool {
 }
 
 // StandBy runs beside a request that waits for a lease, until ctx ends. It announces the request's
-// healthy instances as ready from when their holder fails until a holder is fine again.
+// healthy instances as ready from when their holder fails until a holder is fine again. It also
+// announces why those with a label that the holder lacks get no calls.
 func (m *Manager) StandBy(ctx context.Context, claimed []selkie.Service) {
-	var ready []selkie.Service
+	go m.keepMarked(ctx, hasOwnLabels, claimed, m.withOwnLabels)
+	m.keepMarked(ctx, isReady, claimed, m.readyAmong)
+}
+
+// A chooser returns the claimed instances that should have a mark, given those that have it so far.
+type chooser func(claimed, before []selkie.Service) []selkie.Service
+
+// keepMarked gives a mark to the chosen instances, until a moment after ctx has ended.
+func (m *Manager) keepMarked(ctx context.Context, mark standbyMark, claimed []selkie.Service, choose chooser) {
+	var marked []selkie.Service
 	for {
-		next := m.readyAmong(claimed, ready)
-		m.announcer.replaceReady(ready, next)
-		ready = next
+		next := choose(claimed, marked)
+		m.announcer.replaceMarked(mark, marked, next)
+		marked = next
 		if chans.Sleep(ctx, standbyPoll) != nil {
 			break
 		}
 	}
-	if len(ready) > 0 {
-		time.AfterFunc(readyLinger, func() { m.announcer.replaceReady(ready, nil) })
+	if len(marked) > 0 {
+		time.AfterFunc(markLinger, func() { m.announcer.replaceMarked(mark, marked, nil) })
 	}
 }
 
