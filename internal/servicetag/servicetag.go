@@ -171,8 +171,8 @@ const StandbyPrefix = "standby: "
 // ReadyStandby is the failure of an instance that could replace the failing holder of its lease.
 const ReadyStandby = StandbyPrefix + "ready to take over"
 
-// WaitingStandby is the failure of a healthy instance that waits for its lease, and has a label that
-// the holder lacks. It explains why the callers of that label do not get the instance.
+// WaitingStandby is the failure of a healthy instance that waits for its lease, and has a label
+// that the holder lacks. It explains why the callers of that label do not get the instance.
 const WaitingStandby = StandbyPrefix + "waits for the lease, so its labels get no calls"
 
 // IsStandby reports whether a failure is a normal state of its service.

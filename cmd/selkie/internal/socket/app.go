@@ -49,6 +49,7 @@ func (m machine) appSockets(name string) (agents []Endpoint, hasAccess bool) {
 	if err != nil || m.user == 0 || m.user == safefile.Owner(info) {
 		return nil, false
 	}
-	agents, err = answering(m.appDir(), safefile.Owner(info), name) // It fails for users outside the group.
+	// This fails for users outside the group.
+	agents, err = answering(m.appDir(), safefile.Owner(info), name)
 	return agents, err == nil
 }

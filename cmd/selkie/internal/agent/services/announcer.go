@@ -37,7 +37,7 @@ type announcer struct {
 	drains    map[string]string       // drains has the reason for each drained service.
 	followers map[instanceKey]bool    // These configured or registered instances are offered only with a lease.
 	bindings  map[instanceKey]binding // These instances are followers by their settings.
-	marks     map[markKey]int         // marks counts the waiting requests that give an instance a mark.
+	marks     map[markKey]int         // marks counts the waiting requests behind each mark.
 	claimed   []string                // Recent requests for leases named these services, so they can be drained in advance.
 	announced []selkie.Service
 	isPartial bool // Some services did not fit into the tags.
