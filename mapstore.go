@@ -183,8 +183,8 @@ func (s *sharedMaps) diagnose(now time.Time, whyLate string) {
 	case now.Sub(s.refusedAt) < problem.IncidentDuration:
 		text = fmt.Sprintf("the copies of the maps may differ, because entries were refused: they pass the ceiling of %d bytes in all "+
 			"or %d for a merged value", replica.Ceiling, replica.MaxMerged)
-	case status.Bytes > replica.MaxBytes:
-		text = fmt.Sprintf("the maps take %d bytes, and cannot grow beyond %d: delete some entries", status.Bytes, replica.MaxBytes)
+	case status.Bytes > replica.MaxBytes-replica.MaxEntry: // A refused write adds nothing, so full maps stay below the limit.
+		text = fmt.Sprintf("the maps take %d bytes, and refuse writes that would take them beyond %d: delete some entries", status.Bytes, replica.MaxBytes)
 	case status.Oversized > 0:
 		text = fmt.Sprintf("%d merged values have more than %d bytes, and cannot grow: delete or split them", status.Oversized, replica.MaxValue)
 	case status.Deleted > manyDeleted:

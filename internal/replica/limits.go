@@ -19,6 +19,8 @@ const (
 	MaxBytes = 64 << 20
 	// Overhead is how many bytes an entry counts as more than its map, key and value have.
 	Overhead = 64
+	// MaxEntry is the most room that one write can need.
+	MaxEntry = Overhead + 2*MaxName + MaxValue
 	// MaxRate is how often a member may write in a second.
 	MaxRate = 2000
 	// MaxBurst is how often it may write at once.

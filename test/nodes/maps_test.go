@@ -219,3 +219,22 @@ func TestEmptiedMapIsFreed(t *testing.T) {
 		assert.Equal(t, "an emptied map that is still used gets entries", ok, true)
 	})
 }
+
+func TestFullMapsAreAProblem(t *testing.T) {
+	t.Parallel()
+	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+		m, value := n.Map("m"), make([]byte, 60_000)
+		var err error
+		for i := 0; err == nil; i++ {
+			err = m.Set(fmt.Sprint(i), value)
+		}
+		assert.WantError(t, "the last write", err, selkie.ErrFull)
+		time.Sleep(30 * time.Second)
+		assert.Equal(t, "it is a problem", nodetest.ProblemOf(n, selkie.ProblemMaps) != "", true)
+
+		assert.Must(t, m.Delete("0"))
+		assert.Must(t, m.Delete("1"))
+		time.Sleep(30 * time.Second)
+		assert.Equal(t, "the problem after some deletions", nodetest.ProblemOf(n, selkie.ProblemMaps), "")
+	})
+}
