@@ -141,19 +141,23 @@ tests:
         summary: The certificate of overdue, or its CA, has 2d 0h 0m 0s left
         description: The member is cut off when it expires. Replace its files, which needs no restart.
 
-- name: UDP is not blamed in a cluster on TCP
+- name: UDP is not blamed in a cluster on TCP, or for a slight loss
   interval: 1m
   input_series:
-  - {series: 'selkie_stream_acks_total{job="selkie", instance="tcp"}', values: 0+1x30}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="tcp"}', values: 0+30x30}
   - {series: 'selkie_connections{job="selkie", instance="tcp"}', values: 2x30}
-  - {series: 'selkie_stream_acks_total{job="selkie", instance="udp"}', values: 0+1x30}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="udp"}', values: 0+30x30}
+  - {series: 'selkie_probes_total{job="selkie", instance="udp", result="answered"}', values: 0+60x30}
+  - {series: 'selkie_probes_total{job="selkie", instance="tcp", result="answered"}', values: 0+60x30}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="lossy"}', values: 0+1x30}
+  - {series: 'selkie_probes_total{job="selkie", instance="lossy", result="answered"}', values: 0+60x30}
   - {series: 'selkie_connections{job="selkie", instance="udp"}', values: 0x30}
   alert_rule_test:
   - eval_time: 20m
     alertname: SelkieDatagramsLost
     exp_alerts:
     - exp_labels: {job: selkie, instance: udp, severity: warning}
-      exp_annotations: {summary: 'udp reaches a member by TCP only: a firewall blocks UDP'}
+      exp_annotations: {summary: 'udp needs TCP for many probes: a firewall blocks UDP, or the network loses packets'}
 
 - name: one service has no endpoint, another has a failing and a drained one
   interval: 1m
@@ -347,3 +351,112 @@ tests:
   - {eval_time: 12m, alertname: SelkiePartialPartition}
   - {eval_time: 17m, alertname: SelkiePartialPartition}
   - {eval_time: 40m, alertname: SelkiePartialPartition}
+
+- name: the only machine of a service and a job stays away for longer than any range of a rule
+  # The services on b are web, which only b offers, api, which a offers too, old, which was retired
+  # before b stopped, and wiki, which was drained. The lease report is its own, sync moves to a and
+  # is later retired, and cron is the lock of a short job. After 20 hours b is no longer a target.
+  interval: 1m
+  input_series:
+  - {series: 'up{job="selkie", instance="a"}', values: 1x1300}
+  - {series: 'up{job="selkie", instance="b"}', values: 1x120 0x1080 stale}
+  - {series: 'selkie_service_usable{job="selkie", instance="b", service="web"}', values: 1x120 stale}
+  - {series: 'selkie_service_usable{job="selkie", instance="b", service="api"}', values: 1x120 stale}
+  - {series: 'selkie_service_usable{job="selkie", instance="a", service="api"}', values: 1x1300}
+  - {series: 'selkie_service_usable{job="selkie", instance="b", service="old"}', values: 1x110 stale}
+  - {series: 'selkie_service_usable{job="selkie", instance="b", service="wiki"}', values: 1x110 0x9 stale}
+  - {series: 'selkie_service_drained{job="selkie", instance="b", service="wiki"}', values: 0x110 1x9 stale}
+  - {series: 'selkie_lease_held{job="selkie", instance="b", lease="report"}', values: 1x120 stale}
+  - {series: 'selkie_lease_held{job="selkie", instance="b", lease="sync"}', values: 1x120 stale}
+  - {series: 'selkie_lease_held{job="selkie", instance="a", lease="sync"}', values: 0x121 1x100 stale}
+  - {series: 'selkie_lease_held{job="selkie", instance="b", lease="cron"}', values: _x115 1x5 stale}
+  alert_rule_test:
+  - {eval_time: 2h, alertname: SelkieServiceGone}
+  - {eval_time: 2h, alertname: SelkieJobGone}
+  - eval_time: 19h
+    alertname: SelkieServiceGone
+    exp_alerts:
+    - exp_labels: {job: selkie, service: web, severity: critical}
+      exp_annotations:
+        summary: Prometheus reaches no machine that offers the service web
+        description: Start one of its machines, or offer the service on another.
+  - eval_time: 19h
+    alertname: SelkieJobGone
+    exp_alerts:
+    - exp_labels: {job: selkie, lease: report, severity: critical}
+      exp_annotations:
+        summary: Prometheus reaches no holder of the lease report
+        description: The machine of its last holder is gone. Start it, or run the job on another.
+  - {eval_time: 21h, alertname: SelkieServiceGone}
+  - {eval_time: 21h, alertname: SelkieJobGone}
+
+- name: a ServiceMonitor gives the targets the label service
+  # It renames selkie's label in the job "renamed". In "honoured", it has honorLabels.
+  interval: 1m
+  input_series:
+  - {series: 'selkie_service_usable{job="renamed", instance="a", service="selkie", exported_service="db"}', values: 0x30}
+  - {series: 'selkie_service_usable{job="renamed", instance="a", service="selkie", exported_service="web"}', values: 1x30}
+  - {series: 'selkie_service_usable{job="renamed", instance="b", service="selkie", exported_service="wiki"}', values: 0x30}
+  - {series: 'selkie_service_usable{job="renamed", instance="c", service="selkie", exported_service="db"}', values: 0x30}
+  - {series: 'selkie_service_standby{job="renamed", instance="c", service="selkie", exported_service="db"}', values: 1x30}
+  - {series: 'selkie_service_usable{job="renamed", instance="c", service="selkie", exported_service="web"}', values: 0x30}
+  - {series: 'selkie_service_drained{job="renamed", instance="c", service="selkie", exported_service="web"}', values: 1x30}
+  - {series: 'selkie_drained{job="renamed", instance="b", service="selkie"}', values: 1x30}
+  - {series: 'selkie_service_usable{job="honoured", instance="b", service="wiki"}', values: 0x30}
+  - {series: 'selkie_drained{job="honoured", instance="b", service="selkie"}', values: 1x30}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SelkieServiceUnavailable
+    exp_alerts:
+    - exp_labels: {job: renamed, service: db, severity: critical}
+      exp_annotations: {summary: No endpoint of the service db is usable}
+  - eval_time: 10m
+    alertname: SelkieServiceDrained
+    exp_alerts:
+    - exp_labels: {job: renamed, service: wiki, severity: warning}
+      exp_annotations: {summary: The service wiki is drained everywhere}
+    - exp_labels: {job: honoured, service: wiki, severity: warning}
+      exp_annotations: {summary: The service wiki is drained everywhere}
+  - eval_time: 10m
+    alertname: SelkieEndpointFailing
+    exp_alerts:
+    - exp_labels: {job: renamed, instance: a, service: db, severity: warning}
+      exp_annotations: {summary: The service db of a fails its health check}
+
+- name: the targets have the other labels that selkie uses
+  interval: 1m
+  input_series:
+  - {series: 'selkie_build_info{job="state", instance="a", state="ohio"}', values: 1x40}
+  - {series: 'selkie_members{job="state", instance="a", state="ohio", exported_state="alive"}', values: 0x40}
+  - {series: 'selkie_problems{job="kind", instance="a", kind="vm", exported_kind="leader-majority"}', values: 1x40}
+  - {series: 'selkie_health_level{job="area", instance="a", area="north", exported_area="services"}', values: 3x40}
+  - {series: 'selkie_packets_dropped_total{job="reason", instance="a", reason="x", exported_reason="key"}', values: 0+1x40}
+  - {series: 'selkie_packets_dropped_total{job="reason", instance="a", reason="x", exported_reason="forged"}', values: 0+90x40}
+  - {series: 'selkie_probes_total{job="result", instance="a", result="x", exported_result="answered"}', values: 0+60x40}
+  - {series: 'selkie_probes_relayed_total{job="result", instance="a", result="x"}', values: 0+30x40}
+  - {series: 'selkie_stream_acks_total{job="result", instance="a", result="x"}', values: 0+30x40}
+  - {series: 'selkie_keys{job="key", instance="a", key="x"}', values: 1x40}
+  - {series: 'selkie_keys{job="key", instance="b", key="y"}', values: 2x40}
+  - {series: 'selkie_key_retired_seconds{job="key", instance="a", key="x", exported_key="old"}', values: 0x40}
+  - {series: 'selkie_key_retired_seconds{job="key", instance="b", key="y", exported_key="old"}', values: 86400x40}
+  - {series: 'selkie_certificate_expiry_seconds{job="issuer", instance="a", issuer="x"}', values: 9000000x40}
+  - {series: 'selkie_certificate_expiry_seconds{job="issuer", instance="b", issuer="x"}', values: 9000000x40}
+  - {series: 'selkie_revoked_certificates{job="issuer", instance="a", issuer="x", exported_issuer="ca", digest="one"}', values: 1x40}
+  - {series: 'selkie_revocation_list_issued_seconds{job="issuer", instance="a", issuer="x", exported_issuer="ca", digest="one"}', values: 1x40}
+  promql_expr_test:
+  - eval_time: 40m
+    expr: count by (alertname, job) (ALERTS{alertstate="firing", job!~"kind|area|key|issuer"})
+    exp_samples:
+    - {labels: '{alertname="SelkieMembersMissing", job="state"}', value: 1}
+    - {labels: '{alertname="SelkieUnknownKey", job="reason"}', value: 1}
+    - {labels: '{alertname="SelkieForgedPackets", job="reason"}', value: 1}
+    - {labels: '{alertname="SelkieDatagramsLost", job="result"}', value: 1}
+    - {labels: '{alertname="SelkiePartialPartition", job="result"}', value: 1}
+  - eval_time: 40m
+    expr: count by (alertname, instance, kind, area) (ALERTS{alertstate="firing", job=~"kind|area|key|issuer"})
+    exp_samples:
+    - {labels: '{alertname="SelkieProblem", instance="a", kind="leader-majority"}', value: 1}
+    - {labels: '{alertname="SelkieLeaseMajorityLost"}', value: 1}
+    - {labels: '{alertname="SelkieOutage", area="services"}', value: 1}
+    - {labels: '{alertname="SelkieRetiredKeyAccepted", instance="b"}', value: 1}
+    - {labels: '{alertname="SelkieRevocationMissing", instance="b"}', value: 1}
