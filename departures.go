@@ -30,8 +30,13 @@ func (p *publisher) compareDue() swim.Instant {
 // compare makes the view hold ourselves and the known members, without hidden members.
 func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(swim.Addr) bool, now time.Time) {
 	for m := range known {
-		if !isHidden(m.ID.Addr()) {
-			d.set(memberOf(m, now))
+		if isHidden(m.ID.Addr()) {
+			continue
+		}
+		if listed, isListed := d.find(m.ID.Addr()); isListed && listed.State != m.State {
+			d.set(memberOf(m, now)) // The member has just been removed.
+		} else {
+			d.set(foundMember(m, now))
 		}
 	}
 	var forgotten []swim.Addr

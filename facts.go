@@ -40,7 +40,7 @@ func (m Member) facts() catalog.Member {
 // fellSilent reports whether this node has seen a member go down, without proof that its process is
 // gone.
 func (m Member) fellSilent() bool {
-	if m.State != Down || m.Cause == nil || m.Gone() {
+	if m.State != Down || !m.sawCause() || m.Gone() {
 		return false
 	}
 	// After an absence, the node may only have been told that the member went down meanwhile.
@@ -57,5 +57,5 @@ func (m Member) leftForRestart() time.Time {
 	if !ok {
 		return time.Time{}
 	}
-	return servicetag.RestartedAt(value, m.Since, m.Cause != nil)
+	return servicetag.RestartedAt(value, m.Since, m.sawCause())
 }

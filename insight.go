@@ -139,5 +139,6 @@ func (n *Node) report() insight.Report {
 	r.MayLackEntries = r.LacksMaps || unjoined != nil
 	r.HasSavedMaps = n.maps.wereSaved
 	r.HasAnswer = n.discovery.HasHeard()
+	r.LacksFailures = n.absence.LacksFailures()
 	return r
 }

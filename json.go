@@ -25,6 +25,8 @@ type memberJSON struct {
 	Self        bool              `json:"self"`
 	Tags        map[string]string `json:"tags"`
 	Cause       *Cause            `json:"cause,omitempty"`
+
+	BeganEarlier bool `json:"began_earlier,omitempty"`
 }
 
 func (m Member) json() memberJSON {
@@ -38,11 +40,14 @@ func (m Member) json() memberJSON {
 		Self:        m.Self,
 		Tags:        maps.Collect(m.Tags()),
 		Cause:       m.Cause,
+
+		BeganEarlier: m.BeganEarlier,
 	}
 }
 
 // MarshalJSON returns an object with the keys name, addr, state, generation, incarnation, since, self
-// and tags, and perhaps cause. A member without a name has its address for one.
+// and tags, and perhaps cause and began_earlier. A member without a name has its address for
+// one.
 func (m Member) MarshalJSON() ([]byte, error) { return json.Marshal(m.json()) }
 
 // UnmarshalJSON reads what MarshalJSON returns.
@@ -60,7 +65,8 @@ func (m *Member) UnmarshalJSON(text []byte) error {
 	}
 	*m = Member{
 		ID: id, Incarnation: j.Incarnation, State: j.State, Since: j.Since, Cause: j.Cause, Self: j.Self,
-		metadata: metadata.Encode(j.Name, nil, j.Tags),
+		BeganEarlier: j.BeganEarlier,
+		metadata:     metadata.Encode(j.Name, nil, j.Tags),
 	}
 	return nil
 }

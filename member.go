@@ -33,10 +33,14 @@ type Member struct {
 	State       State
 	// Self reports whether the member is this node.
 	Self bool
-	// Since is when we learnt that this identity is in this state.
+	// BeganEarlier reports that a member may have been down or left long before Since, because
+	// neither this node nor a member that it has asked saw that happen.
+	BeganEarlier bool
+	// Since is when we learnt that this identity is in this state. For a member that was down or
+	// had left before this node started, it is the time from the saved state or from another
+	// member, if those have it.
 	Since time.Time
-	// Cause is why the member is suspect or down, or that it left. It is nil if this node did not
-	// see that happen.
+	// Cause is why the member is suspect or down, or that it left. It is nil if that is not known.
 	Cause *Cause
 
 	metadata metadata.Encoded // empty if there is none
@@ -50,7 +54,7 @@ func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
 // a suspect for [swim.Config.RestartGrace]. If the suspicion came first, there is a second
 // [EventSuspect]. A member behind a proxy whose port was closed for a moment refutes the suspicion.
 func (m Member) Gone() bool {
-	return (m.State == Suspect || m.State == Down) && m.Cause != nil && m.Cause.Proof == swim.ProofRefused
+	return (m.State == Suspect || m.State == Down) && m.sawCause() && m.Cause.Proof == swim.ProofRefused
 }
 
 // String returns the address and the state.

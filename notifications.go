@@ -18,6 +18,25 @@ func memberOf(m swim.Member[ID], since time.Time) Member {
 	return Member{ID: m.ID, Incarnation: uint64(m.Incarnation), State: m.State, Since: since}
 }
 
+// foundMember is memberOf for a record that the core has not announced, and whose state therefore
+// has an unknown age.
+func foundMember(m swim.Member[ID], now time.Time) Member {
+	found := memberOf(m, now)
+	found.BeganEarlier = !m.Active()
+	return found
+}
+
+// markEarlier notes that a listed member may have entered its state long ago, and returns its
+// record.
+func (d *draft) markEarlier(m Member) Member {
+	if listed, _ := d.find(m.ID.Addr()); listed != m {
+		return m
+	}
+	m.BeganEarlier = true
+	d.remove(m.ID.Addr()) // Otherwise the listed mark would stay.
+	return d.set(m)
+}
+
 // apply applies a notification to the view, and returns its event.
 func (d *draft) apply(note swim.Notification[ID], known metadata.Encoded, now time.Time, clock swim.Instant) Event {
 	e := Event{Time: now, Kind: kindOf(note), Member: d.self, Old: note.Old}

@@ -181,7 +181,8 @@ func (d *draft) copyPage(page int) {
 	}
 }
 
-// set stores m at its address, and returns the stored record. Since and Cause carry over if the ID and state are unchanged.
+// set stores m at its address, and returns the stored record. Since, BeganEarlier and Cause carry
+// over if the ID and state are unchanged.
 func (d *draft) set(m Member) Member {
 	p, i, found := d.search(m.ID.Addr())
 	if found {
@@ -190,7 +191,9 @@ func (d *draft) set(m Member) Member {
 			m.metadata = old.metadata
 		}
 		if old.ID == m.ID && old.State == m.State {
-			m.Since, m.Cause = old.Since, cmp.Or(m.Cause, old.Cause)
+			m.Since = old.Since
+			m.BeganEarlier = old.BeganEarlier
+			m.Cause = cmp.Or(m.Cause, old.Cause)
 		}
 		if old == m {
 			return m

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/selkie-go/selkie/client"
@@ -34,6 +35,19 @@ func (a *app) whyIncomplete(ctx context.Context) string {
 func (a *app) warnIfIncomplete(ctx context.Context) {
 	if a.whyIncomplete(ctx) != "" {
 		a.warn(incompleteWarning)
+	}
+}
+
+// warnOfUnknownFailures passes on the agent's warning that its list may lack members that are down.
+func (a *app) warnOfUnknownFailures(ctx context.Context) {
+	var warnings []api.Warning
+	_ = a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error { // The list is useful without them.
+		return c.Call(ctx, http.MethodGet, "/api/v1/warnings", nil, &warnings)
+	})
+	for _, w := range warnings {
+		if w.Kind == api.WarningMembers {
+			a.warn(w.Text)
+		}
 	}
 }
 

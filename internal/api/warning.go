@@ -10,6 +10,7 @@ type Warning struct {
 const (
 	WarningSeeds    = "seeds"
 	WarningJoin     = "join"
+	WarningMembers  = "members"
 	WarningSettings = "settings"
 	WarningDrains   = "drains"
 	WarningServices = "services"

@@ -153,15 +153,41 @@ func (a *Activity) end(s subject, now time.Time) {
 	}
 }
 
-// outcome labels a service whose troubles have ended: "recovered", or "not served" if no endpoint
-// is left to take calls.
-func (a *Activity) outcome(service string) string {
+// A sequel is what has become of an endpoint since its failure or its drain ended.
+type sequel struct {
+	word   string // The word labels the lane of the service.
+	clause string // The clause says why the endpoint takes no calls. It is empty if it does.
+}
+
+var (
+	recovered  = sequel{word: "recovered"}
+	memberDown = sequel{down, "its member is down"}
+	withdrawn  = sequel{"withdrawn", "it is no longer offered"}
+)
+
+// sequelOf returns the present state of an endpoint whose period has ended. A period also ends when
+// the member stops reporting the trouble, as it does when it dies.
+func (a *Activity) sequelOf(s subject) sequel {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.services[service].serving == 0 {
-		return "not served"
+	offers := a.members[s.member].Services
+	i := slices.IndexFunc(offers, func(o Offer) bool { return o.Name == s.service && o.Addr == s.endpoint })
+	switch {
+	case i < 0:
+		return withdrawn
+	case offers[i].Down:
+		return memberDown
+	case offers[i].Unusable != "":
+		return sequel{"not usable", "it is not usable (" + offers[i].Unusable + ")"}
 	}
-	return "recovered"
+	return recovered
+}
+
+// isServed reports whether some endpoint of a service takes calls.
+func (a *Activity) isServed(service string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.services[service].serving > 0
 }
 
 func (a *Activity) all() []period {

@@ -41,9 +41,17 @@ type Member struct {
 	Incarnation uint64            `json:"-"`
 	Since       time.Time         `json:"-"`
 	Cause       *Cause            `json:"-"`
+
+	BeganEarlier bool `json:"-"` // The member may have been down or left long before Since.
 }
 
 func (m Member) active() bool { return m.State == alive || m.State == suspect }
+
+// predates reports whether the member entered its state well before this agent learnt of it at the
+// given time, as the saved state or another member has said.
+func (m Member) predates(learnt time.Time) bool {
+	return !m.Since.IsZero() && learnt.Sub(m.Since) > time.Second
+}
 
 // A Cause is the evidence against a member.
 type Cause struct {
@@ -90,7 +98,7 @@ type Episode struct {
 	Removed     time.Time `json:"-"`                         // At this time a member that was down was listed as left.
 	Next        uint64    `json:"next_generation,omitempty"` // at the end
 	Left        bool      `json:"left,omitempty"`
-	Gap         bool      `json:"gap,omitempty"` // this agent restarted before the end
+	Gap         bool      `json:"gap,omitempty"` // this agent started after the beginning
 	Cause
 }
 
@@ -120,6 +128,14 @@ func (e *Episode) update(now time.Time, m Member) {
 	}
 	if m.State == down && !e.declared() {
 		e.Down = now
+	}
+	if m.State == down && m.Cause != nil && m.predates(e.Down) {
+		e.add(*m.Cause)
+		e.Down = m.Since
+	}
+	if !m.active() && m.predates(e.From) {
+		e.From = m.Since
+		e.Gap = true
 	}
 }
 

@@ -85,28 +85,54 @@ func (s *Scene) drainLane(periods []period) Lane {
 	return l
 }
 
-// serviceLane describes a service's latest outage and latest failed or drained endpoint. Ongoing
-// periods take precedence.
-func (s *Scene) serviceLane(periods []period) Lane {
-	l := Lane{Kind: LaneService, Name: periods[0].service, Marks: s.marks(periods), at: periods[len(periods)-1].from}
-	var lastOutage, lastEndpoint period
+// latestTroubles returns a service's latest outage and its latest failed or drained endpoint.
+// Ongoing periods take precedence, and then those of endpoints whose members are down.
+func (s *Scene) latestTroubles(periods []period) (lastOutage, lastEndpoint period) {
+	urgency := func(p period) int {
+		switch {
+		case p.end.IsZero():
+			return 2
+		case p.word != outage && s.Activity.sequelOf(p.subject) == memberDown:
+			return 1
+		}
+		return 0
+	}
 	for _, p := range periods {
 		last := &lastEndpoint
 		if p.word == outage {
 			last = &lastOutage
 		}
-		if last.word == "" || p.end.IsZero() || !last.end.IsZero() {
+		if last.word == "" || urgency(p) >= urgency(*last) {
 			*last = p
 		}
 	}
-	l.Word = s.Activity.outcome(l.Name)
+	return lastOutage, lastEndpoint
+}
+
+// describeEndpoint returns the word and the sentence for the period of an endpoint.
+func (s *Scene) describeEndpoint(p period) Judgement {
+	subject := "Its endpoint on " + s.memberOf(p)
+	if p.end.IsZero() {
+		return Judgement{p.word, fmt.Sprintf("%s has not been usable %s (%s).", subject, p.when(), p.reason)}
+	}
+	next := s.Activity.sequelOf(p.subject)
+	if next == recovered {
+		return Judgement{next.word, fmt.Sprintf("%s was not usable %s (%s).", subject, p.when(), p.reason)}
+	}
+	return Judgement{next.word, fmt.Sprintf("%s became unusable at %s (%s). Now %s.", subject, clock(p.from), p.reason, next.clause)}
+}
+
+// serviceLane describes the latest troubles of a service.
+func (s *Scene) serviceLane(periods []period) Lane {
+	l := Lane{Kind: LaneService, Name: periods[0].service, Marks: s.marks(periods), at: periods[len(periods)-1].from}
+	lastOutage, lastEndpoint := s.latestTroubles(periods)
+	l.Word = recovered.word
 	if p := lastEndpoint; p.word != "" {
 		l.Cause = fmt.Sprintf("%s: %s", s.memberOf(p), p.reason)
-		l.Text = fmt.Sprintf("Its endpoint on %s was not usable %s (%s).", s.memberOf(p), p.when(), p.reason)
-		if p.end.IsZero() {
-			l.Word = p.word
-			l.Text = fmt.Sprintf("Its endpoint on %s has not been usable %s (%s).", s.memberOf(p), p.when(), p.reason)
-		}
+		l.Judgement = s.describeEndpoint(p)
+	}
+	if isOngoing := lastEndpoint.word != "" && lastEndpoint.end.IsZero(); !isOngoing && !s.Activity.isServed(l.Name) {
+		l.Word = "not served"
 	}
 	switch p := lastOutage; {
 	case p.word == outage && p.end.IsZero():

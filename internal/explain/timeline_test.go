@@ -54,7 +54,7 @@ func TestOneTimelineHasMembersServicesDrainsAndLeases(t *testing.T) {
 	a.Note(second(20), offering(2, ""))
 	a.Note(second(21), Member{Addr: "a1"})
 	assert.Equal(t, "afterwards", timelineOf(new(History), &a, nil), []string{
-		"service shop: recovered (m1: timeout), 2 marks", "drain m2: was drained (new kernel), 1 marks",
+		"service shop: withdrawn (m1: timeout), 2 marks", "drain m2: was drained (new kernel), 1 marks",
 	})
 	a.Note(second(22), Member{Addr: "a2"})
 	assert.Equal(t, "a service that is gone", timelineOf(new(History), &a, nil)[0], "service shop: not served (m1: timeout), 2 marks")
@@ -138,4 +138,57 @@ func TestMarkWithoutTheTimeOfItsRemoval(t *testing.T) {
 
 	episode.End = noon.Add(time.Minute)
 	assert.Equal(t, "the end after its return", scene.endAt("a1", episode), episode.End)
+}
+
+func TestFailingEndpointHasRecoveredOnlyIfItIsUsable(t *testing.T) {
+	killed := offering(1, "")
+	killed.State = down
+	killed.Services[0].Unusable = down
+	killed.Services[0].Down = true
+	for want, next := range map[string]Member{
+		"recovered":  offering(1, ""),
+		"down":       killed,
+		"withdrawn":  record(1, left, born),
+		"not usable": offering(1, "not checked yet"),
+	} {
+		var a Activity
+		a.Note(second(0), offering(2, ""))
+		a.Note(second(1), offering(1, "timeout"))
+		a.Note(second(2), next)
+		assert.Equal(t, "the lane", timelineOf(new(History), &a, nil), []string{"service shop: " + want + " (m1: timeout), 1 marks"})
+	}
+
+	var a Activity
+	a.Note(second(0), offering(3, ""))
+	a.Note(second(1), offering(1, "timeout"))
+	a.Note(second(2), killed)
+	a.Note(second(3), offering(2, "status 500"))
+	a.Note(second(4), offering(2, ""))
+	assert.Equal(t, "after another has recovered", timelineOf(new(History), &a, nil), []string{"service shop: down (m1: timeout), 2 marks"})
+	a.Note(second(5), offering(1, ""))
+	assert.Equal(t, "after its return", timelineOf(new(History), &a, nil), []string{"service shop: recovered (m2: status 500), 2 marks"})
+}
+
+func TestFailureFromBeforeTheStartKeepsItsTime(t *testing.T) {
+	late := record(1, down, born)
+	late.Since = second(100)
+	late.BeganEarlier = true
+	h := new(History)
+	h.Note(second(100), late, 0)
+	why, _ := h.Scene(second(104), []Member{late}).Why("m1")
+	contains(t, why.Text, "is down, for at least 4 s.")
+
+	told := record(1, down, born)
+	told.Since = second(10)
+	told.Cause.Proof = "refused"
+	for _, h := range []*History{h, new(History)} {
+		h.Note(second(101), told, 0)
+		why, _ = h.Scene(second(104), []Member{told}).Why("m1")
+		contains(t, why.Text, "is down, for 94 s.")
+		assert.Equal(t, "the verdict", why.Episodes[0].Down, second(10))
+		assert.Equal(t, "the proof", why.Episodes[0].Proof, "refused")
+	}
+
+	why, _ = restarted(t, h).Scene(second(104), []Member{late}).Why("m1")
+	contains(t, why.Text, "is down, for at least 94 s.")
 }

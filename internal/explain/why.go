@@ -94,7 +94,7 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 		w.Text = fmt.Sprintf("%s (%s)", name, addr)
 	}
 	if m, listed := s.byAddr[addr]; listed {
-		since := span(s.now.Sub(m.Since))
+		since := s.lasted(m)
 		if all := s.episodes[addr]; m.State == left && all != nil && latest(all).declared() {
 			w.Text += fmt.Sprintf(" was down, and has been listed as left for %s.", since)
 		} else if m.State == left {
@@ -115,6 +115,21 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 		w.Text += " This agent has no record of a suspicion."
 	}
 	return w, ok
+}
+
+// lasted says for how long a member has been in its state. This agent knows only a lower bound if
+// it has not seen the beginning.
+func (s *Scene) lasted(m Member) string {
+	since, isBound := m.Since, m.BeganEarlier
+	if all := s.episodes[m.Addr]; isBound && m.State == down && all != nil {
+		if e := latest(all); e.open() && e.Generation == m.Generation && e.declared() && e.Down.Before(since) {
+			since = e.Down
+		}
+	}
+	if isBound {
+		return "at least " + span(s.now.Sub(since))
+	}
+	return span(s.now.Sub(since))
 }
 
 // accounts describes each suspicion, failure, departure or restart of the member at addr, the latest first.
@@ -185,6 +200,9 @@ func (p Probe) paths() string {
 func (s *Scene) evidence(e Episode) string {
 	names := s.accusers(e)
 	text := fmt.Sprintf("This agent learnt of it at %s.", clock(e.From))
+	if e.Gap {
+		text = fmt.Sprintf("It has been known since %s.", clock(e.From))
+	}
 	if len(names) > 0 {
 		text = fmt.Sprintf("Reported first by %s at %s", names[0], clock(e.From))
 		if len(names) > 1 {

@@ -36,6 +36,9 @@ type Report struct {
 	MayLackEntries bool
 	// HasSavedMaps says that the node loaded entries of maps from its disk when it started.
 	HasSavedMaps bool
+	// LacksFailures says that no member has been able to tell the node which members went down
+	// before it started.
+	LacksFailures bool
 	// HasAnswer says that some member has answered since the node started.
 	HasAnswer bool
 	// IsAboutToKnow says that the node is ready, and will know its cluster soon: it only waits for

@@ -88,11 +88,14 @@ func (m *Metadata) SetOwn(self string, version uint64, value string) {
 }
 
 // Own returns our own entry as an item, or nil.
-func (m *Metadata) Own() []byte {
-	if m.Version(m.self) == 0 {
+func (m *Metadata) Own() []byte { return m.Item(m.self) }
+
+// Item returns the entry of a member as an item, or nil.
+func (m *Metadata) Item(owner string) []byte {
+	if m.Version(owner) == 0 {
 		return nil
 	}
-	return m.item(m.self)
+	return m.item(owner)
 }
 
 // Get returns the latest value of a member that we have.

@@ -45,6 +45,9 @@ type member struct {
 	Metadata    uint64 `json:"metadata,omitempty"`
 	By          []id   `json:"by,omitempty"`
 	Remaining   uint32 `json:"remaining,omitempty"`
+
+	// Account is zero for an active member, and in the files of 0.11 and earlier releases.
+	Account account `json:"account,omitzero"`
 }
 
 // A status is the state of a member in the file.

@@ -111,7 +111,7 @@ func (l *EventLog) begin(members []selkie.Member) {
 	defer l.mu.Unlock()
 	for _, m := range members {
 		l.members[m.Addr().String()] = m
-		l.History.Note(m.Since, describe.Explained(m), 0)
+		l.History.Note(time.Now(), describe.Explained(m), 0)
 		l.noteActivity(time.Now(), m)
 	}
 }

@@ -95,12 +95,17 @@ func (s *Server) getProblems(w http.ResponseWriter, _ *http.Request) { Answer(w,
 
 func (s *Server) getWarnings(w http.ResponseWriter, _ *http.Request) { Answer(w, s.warnings()) }
 
+const lacksFailures = "this member may not list the members that went down before it started, because no older member has told it of them yet"
+
 func (s *Server) warnings() []api.Warning {
 	all := []api.Warning{}
 	if text := s.insight.FruitlessSeeds(); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
 	} else if r := s.insight.Report(); r.Knowledge == insight.Partial && !slices.ContainsFunc(s.node.Problems(), mayHinderJoining) { // A problem soon replaces this.
 		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + r.Why.Error()})
+	}
+	if s.insight.Report().LacksFailures {
+		all = append(all, api.Warning{Kind: api.WarningMembers, Text: lacksFailures})
 	}
 	if s.cfg.Warnings != nil {
 		all = append(all, s.cfg.Warnings()...)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/departure"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
@@ -20,6 +21,7 @@ type Checker struct {
 	core              loop.Core
 	period, roundTrip time.Duration
 	forgetAfter       time.Duration
+	started           swim.ID // This is the identity with which the node started.
 
 	// woke and wokeByWall are when the loop last woke, by the node's clock and by the wall clock.
 	woke       swim.Instant
@@ -36,6 +38,7 @@ type Checker struct {
 	rejoinedAt swim.Instant
 
 	review    review
+	catchUp   catchUp
 	inquiry   *inquiry // inquiry is nil unless members from before an absence may still be unconfirmed.
 	strangers map[swim.ID]*stranger
 }
@@ -60,6 +63,22 @@ type Config struct {
 	Disown func([]swim.ID)
 	// AskSeeds looks the seeds up again.
 	AskSeeds func()
+	// HasMaps reports whether the node has the maps of its cluster.
+	HasMaps func() bool
+	// Account returns the account of the member at an address, if the node lists it as down or
+	// left.
+	Account func(swim.Addr) (departure.Account, bool)
+	// Inherit lists members that the core has as down, with the accounts of another member.
+	Inherit func([]departure.Account)
+	Tags    Tags
+}
+
+// Tags passes the name and tags of a member that is down from one node to another.
+type Tags interface {
+	// Item returns the metadata of a member, or nil.
+	Item(swim.ID) []byte
+	// Adopt takes the result of another node's Item.
+	Adopt(m swim.Member[swim.ID], item []byte) error
 }
 
 // NewChecker returns the checker of a node that has just started.
@@ -68,6 +87,7 @@ func NewChecker(cfg Config) *Checker {
 	return &Checker{
 		cfg: cfg, loop: cfg.Loop, core: cfg.Loop.Core(), period: protocol.Period, roundTrip: protocol.RoundTrip,
 		forgetAfter: protocol.ForgetAfter,
+		started:     cfg.Loop.Core().Self().ID,
 		woke:        cfg.Loop.Clock(), wokeByWall: cfg.Now().Round(0), strangers: make(map[swim.ID]*stranger),
 	}
 }
@@ -197,6 +217,9 @@ func (c *Checker) IsPending() bool {
 	}
 	return q.isPending
 }
+
+// IsInquiring reports whether the node is still finding out what happened during an absence.
+func (c *Checker) IsInquiring() bool { return c.inquiry != nil }
 
 func (c *Checker) begin() {
 	if c.inquiry != nil {

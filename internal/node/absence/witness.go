@@ -47,7 +47,9 @@ var (
 )
 
 // IsQuestion reports whether a call is for [Checker.Answer].
-func IsQuestion(call []byte) bool { return len(call) > 0 && call[0] == forFates }
+func IsQuestion(call []byte) bool {
+	return len(call) > 0 && (call[0] == forFates || call[0] == forFailures)
+}
 
 type question struct {
 	returned time.Duration // The caller began to doubt the members this long ago.
@@ -98,9 +100,12 @@ func readAnswer(answer []byte, count int) ([]fateReport, error) {
 	return reports, nil
 }
 
-// Answer answers the question of a member that has returned. Any goroutine but the loop may call
-// it.
+// Answer answers the question of a member that has started or returned. Any goroutine but the loop
+// may call it.
 func (c *Checker) Answer(call []byte) (answer []byte, err error) {
+	if len(call) > 0 && call[0] == forFailures {
+		return c.answerFailures()
+	}
 	q, err := readQuestion(call)
 	if err != nil {
 		return nil, err

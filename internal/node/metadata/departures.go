@@ -55,3 +55,18 @@ func (s *Store) expireDepartures() {
 		s.departures = s.departures[1:]
 	}
 }
+
+// Item returns the metadata of a member in the form that [Store.Adopt] takes, or nil.
+func (s *Store) Item(id swim.ID) []byte { return s.names.Item(ownerOf(id)) }
+
+// Adopt takes the metadata of a member that is down from another node, because the member itself
+// cannot be asked. The item may be empty.
+func (s *Store) Adopt(m swim.Member[swim.ID], item []byte) error {
+	if len(item) == 0 {
+		return nil
+	}
+	s.names.Expect(ownerOf(m.ID), m.Metadata)
+	defer s.names.Expect(ownerOf(m.ID), 0)
+	_, err := s.names.Exchange(time.Now(), item, 0)
+	return err
+}

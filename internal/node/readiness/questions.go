@@ -20,7 +20,7 @@ import (
 //	question  forTags u8 | a want of package metadata
 //	answer    entries of package metadata
 
-// These are the first bytes of the questions. Packages replication and absence use the lower values.
+// These are the first bytes of the questions. Packages replication and absence use other values.
 const (
 	forList = 8
 	forTags = 9

@@ -49,11 +49,11 @@ func (s *Dir) storeIfNeeded(state *statefile.State) error {
 	return nil
 }
 
-// sumWithoutTimes returns a checksum that ignores for how long departed members are remembered.
+// sumWithoutTimes returns a checksum that ignores the times of departed members.
 func sumWithoutTimes(state statefile.State) (checksum, error) {
 	state.Members = slices.Clone(state.Members)
 	for i := range state.Members {
-		state.Members[i].Remaining = 0
+		state.Members[i].DropTimes()
 	}
 	hash := sha256.New()
 	hash.Write(state.Maps) // The tags are most of a large state, and need not be encoded for this.

@@ -1,0 +1,93 @@
+package selkie
+
+import (
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/departure"
+	"github.com/selkie-go/selkie/internal/wallclock"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file lets the time and the cause of a departure outlast the process that saw it.
+
+// accountAt returns the account of the member at an address, if that is listed as down or left.
+func (p *publisher) accountAt(at swim.Addr) (departure.Account, bool) {
+	m, isListed := p.members.view().find(at)
+	if !isListed || m.State.Active() {
+		return departure.Account{}, false
+	}
+	return departure.Account{
+		ID:           m.ID,
+		State:        m.State,
+		Since:        wallclock.Of(m.Since),
+		BeganEarlier: m.BeganEarlier,
+		Evidence:     m.Cause.evidence(),
+	}, true
+}
+
+// inherit lists members with the accounts of an earlier process or of another member. It skips an
+// account that the core contradicts, or that is no better than what the view has.
+func (p *publisher) inherit(accounts []departure.Account) {
+	now := time.Now()
+	before := p.members.view()
+	d := before.edit()
+	for _, a := range accounts {
+		at := a.ID.Addr()
+		known, _ := p.core.Member(at)
+		if known.ID != a.ID || known.State != a.State || known.Active() || p.isHidden(at) {
+			continue
+		}
+		listed, _ := d.find(at)
+		if listed.ID == a.ID && listed.State == a.State && !listed.gainsFrom(a) {
+			continue
+		}
+		age := now.Sub(a.Since) // The age is negative if the clock was set back.
+		m := memberOf(known, now.Add(-max(age, 0)))
+		m.BeganEarlier = a.BeganEarlier || age < 0
+		m.Cause = inheritedCause(a)
+		m.metadata = p.metadata.Of(a.ID)
+		d.remove(at) // Otherwise the listed time would stay.
+		d.set(m)
+	}
+	if len(d.changed) > 0 {
+		p.finish(d, before, nil, now)
+	}
+}
+
+// gainsFrom reports whether an account of a listed member's state says more than the view. A
+// verdict that this node has reached itself stays, because the choice of endpoints rests on it.
+func (m Member) gainsFrom(a departure.Account) bool {
+	return m.BeganEarlier && !m.fellSilent() && !m.Gone() && (!a.BeganEarlier || !a.Since.After(m.Since))
+}
+
+func (c *Cause) evidence() *departure.Evidence {
+	if c == nil {
+		return nil
+	}
+	accusers := append([]ID{c.Accuser}, c.Others[:]...)
+	return &departure.Evidence{
+		Proof:     c.Proof,
+		Accusers:  slices.DeleteFunc(accusers, func(id ID) bool { return id == ID{} }),
+		Confirmed: c.Confirmed,
+		Gossiped:  c.Gossiped,
+		LastHeard: wallclock.Of(c.LastHeard),
+	}
+}
+
+func inheritedCause(a departure.Account) *Cause {
+	e := a.Evidence
+	if e == nil {
+		return nil
+	}
+	c := &Cause{State: a.State, Proof: e.Proof, Confirmed: e.Confirmed, Gossiped: e.Gossiped, LastHeard: e.LastHeard, isInherited: true}
+	if len(e.Accusers) > 0 {
+		c.Accuser = e.Accusers[0]
+		copy(c.Others[:], e.Accusers[1:])
+	}
+	return c
+}
+
+// sawCause reports whether this process has seen the member enter its state. Only then does the
+// cause say something about this node's own network.
+func (m Member) sawCause() bool { return m.Cause != nil && !m.Cause.isInherited }
