@@ -100,13 +100,15 @@ func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 		rules := strings.ReplaceAll(string(text), " or rate(selkie_hook_events_dropped_total[10m]) > 0", "")
 		// The same holds for leases. Without them the alert's first condition is never met.
 		rules = strings.ReplaceAll(rules, " unless max by (job) (selkie_leader_is_raft_leader) > 0", "")
+		rules = strings.ReplaceAll(rules, `label_replace(selkie_lease_held, "lease"`, "")
 		// Only agents retire keys with a grace period. Without that metric, the alert compares the
 		// numbers of keys.
-		rules = strings.ReplaceAll(rules, "count without (key) (selkie_key_retired_seconds > time()) or ", "")
-		rules = strings.ReplaceAll(rules, "or count without (key) (selkie_key_retired_seconds > time() and on (job, key) selkie_key_retired_seconds <= time())", "")
+		rules = strings.ReplaceAll(rules, "count by (job, instance) (selkie_key_retired_seconds > time()) or ", "")
+		rules = strings.ReplaceAll(rules, "label_replace(selkie_key_retired_seconds > time(), ", "")
+		rules = strings.ReplaceAll(rules, "label_replace(selkie_key_retired_seconds <= time(), ", "")
 		// Only agents judge the health of the cluster. Without that metric, the last alert never
 		// fires.
-		rules = strings.ReplaceAll(rules, "max by (job, area) (selkie_health_level) == 3", "")
+		rules = strings.ReplaceAll(rules, "max by (job, area) (label_replace(selkie_health_level, ", "")
 		// Only agents have an HTTPS endpoint, so its alert never fires for a program.
 		rules = strings.ReplaceAll(rules, "selkie_admin_certificate_expiry_seconds - time() < 7 * 86400 and selkie_admin_certificate_overdue > 0", "")
 		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(rules, -1)

@@ -111,6 +111,11 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	defer admin.Close()
 	https := metrics.Unchecked(admin.CollectMetrics)
 	metrics.Handler(node, agentProblemKinds, keys.Problems, metrics.Unchecked(new(handlers.Runner).CollectMetrics), https, metrics.Unchecked(keys.CollectMetrics), metrics.Unchecked(voter.CollectMetrics), healthCollector(func() explain.Health { return explain.Health{} }), metrics.Unchecked(tokens.NewRefusalLog(nil).CollectMetrics)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	// This metric needs a client that holds a lease. The reference is generated from such an agent.
+	const held = "selkie_lease_held"
+	reference, err := os.ReadFile("../../../../docs/reference/metrics.md")
+	assert.Must(t, err)
+	hasHeld := strings.Contains(string(reference), "| `"+held+"` |")
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {
@@ -121,6 +126,9 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 			t.Errorf("%s has no metric", file)
 		}
 		for _, name := range names {
+			if name == held && hasHeld {
+				continue
+			}
 			if !strings.Contains(w.Body.String(), "\n"+name+" ") && !strings.Contains(w.Body.String(), "\n"+name+"{") {
 				t.Errorf("%s uses %s, which agents do not have", file, name)
 			}
