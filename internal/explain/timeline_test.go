@@ -192,3 +192,12 @@ func TestFailureFromBeforeTheStartKeepsItsTime(t *testing.T) {
 	why, _ = restarted(t, h).Scene(second(104), []Member{late}).Why("m1")
 	contains(t, why.Text, "is down, for at least 94 s.")
 }
+
+func TestMemberThatRanBeforeThisAgentIsAliveForAtLeastItsTime(t *testing.T) {
+	for started, want := range map[int]string{0: "is alive, for at least 4 s.", 99: "is alive, for 4 s."} {
+		m := record(1, alive, uint64(second(started).UnixMilli()))
+		m.Since = second(100)
+		why, _ := new(History).Scene(second(104), []Member{m}).Why("m1")
+		contains(t, why.Text, want)
+	}
+}

@@ -120,7 +120,7 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 // lasted says for how long a member has been in its state. This agent knows only a lower bound if
 // it has not seen the beginning.
 func (s *Scene) lasted(m Member) string {
-	since, isBound := m.Since, m.BeganEarlier
+	since, isBound := m.Since, m.BeganEarlier || s.wasMetLate(m)
 	if all := s.episodes[m.Addr]; isBound && m.State == down && all != nil {
 		if e := latest(all); e.open() && e.Generation == m.Generation && e.declared() && e.Down.Before(since) {
 			since = e.Down
@@ -130,6 +130,17 @@ func (s *Scene) lasted(m Member) string {
 		return "at least " + span(s.now.Sub(since))
 	}
 	return span(s.now.Sub(since))
+}
+
+// wasMetLate reports whether an alive member had been running for some time when this agent first
+// listed it.
+func (s *Scene) wasMetLate(m Member) bool {
+	const joinTime = 5 * time.Second
+	if m.State != alive || m.Self || m.Since.Sub(time.UnixMilli(int64(m.Generation))) < joinTime {
+		return false
+	}
+	all := s.episodes[m.Addr]
+	return all == nil || m.Since.Sub(latest(all).End) > time.Second
 }
 
 // accounts describes each suspicion, failure, departure or restart of the member at addr, the latest first.

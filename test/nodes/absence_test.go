@@ -216,8 +216,10 @@ func TestMemberThatDiedDuringAnAbsenceIsReportedDownAndNotServed(t *testing.T) {
 		readyWithin(t, 3*time.Second, w.away)
 		nodetest.WantStates(t, w.away, selkie.Down, ghostCount)
 		w.wantAgreement(time.Second)
-		assert.Equal(t, "its events about a ghost", own.Kinds(parttest.Addr(10)), "down updated")
 		events := own.About(parttest.Addr(10))
+		if len(events) != 2 || events[0].Kind != selkie.EventDown || events[1].Kind != selkie.EventUpdated {
+			t.Fatalf("its events about a ghost are %v, want down and updated", events)
+		}
 		assert.Equal(t, "the update has the earlier time of a witness", events[1].Member.Since.Before(events[0].Member.Since), true)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/statefile"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // withFailure runs a test on four members, the last of which has been down for 100 seconds.
@@ -143,5 +145,26 @@ func TestSavedFailureWithoutATimeHasOnlyABound(t *testing.T) {
 		time.Sleep(4 * time.Second)
 		got := nodetest.WantState(t, f.nodes[1], parttest.Addr(3), selkie.Down)
 		assert.Equal(t, "the time is only a bound", got.BeganEarlier, true)
+	})
+}
+
+func TestEarlierFailuresNeedNotFitIntoAPacket(t *testing.T) {
+	t.Parallel()
+	const size, dead = 15, 6
+	nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		for _, n := range nodes[size-dead:] {
+			assert.Must(t, n.SetTag("padding", strings.Repeat("p", 2000)))
+		}
+		time.Sleep(10 * time.Second)
+		for _, n := range nodes[size-dead:] {
+			assert.Must(t, n.Close())
+		}
+		time.Sleep(time.Minute)
+		newcomer := nodetest.Start(t, network, parttest.Addr(size), nodetest.Seeds(parttest.Addr(0)))
+		time.Sleep(4 * time.Second)
+		for i := size - dead; i < size; i++ {
+			padding, _ := nodetest.WantState(t, newcomer, parttest.Addr(i), selkie.Down).Tag("padding")
+			assert.Equal(t, "the length of the tag", len(padding), 2000)
+		}
 	})
 }
