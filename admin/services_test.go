@@ -34,14 +34,14 @@ func TestClientDrainsAndResumesAProgram(t *testing.T) {
 			t.Errorf("%q, all %v: got %v, %v; want %s", name, all, got, err, want)
 		}
 	}
-	lists("", false, "[{web 10.0.0.1:80 ann 10.0.0.1:1 true  false false false 0 }]")
+	lists("", false, "[{web 10.0.0.1:80 ann 10.0.0.1:1 true  false false false 0  }]")
 	lists("db", false, "[]")
 	self, saved, err := c.Drain(ctx, "update")
 	if reason, _ := self.Drained(); err != nil || saved || reason != "update" {
 		t.Errorf("drained with %q, saved %v: %v", reason, saved, err)
 	}
 	lists("web", false, "[]")
-	lists("", true, "[{db 10.0.0.1:80 ann 10.0.0.1:1 false no disk; drained: update false false false 0 } {web 10.0.0.1:80 ann 10.0.0.1:1 false drained: update false false false 0 }]")
+	lists("", true, "[{db 10.0.0.1:80 ann 10.0.0.1:1 false no disk; drained: update false false false 0  } {web 10.0.0.1:80 ann 10.0.0.1:1 false drained: update false false false 0  }]")
 	if self, err = c.Resume(ctx); err != nil || len(nodetest.Usable(node, "web")) != 1 || self.Name() != "ann" {
 		t.Errorf("resumed %v: %v", self, err)
 	}
@@ -99,7 +99,7 @@ func TestUsableOffersAreTheEndpointsWhileAMemberDies(t *testing.T) {
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		if !seen["[{web 10.0.0.2:80 bob 10.0.0.2:1 false its member is down false false false 0 }]"] || !seen["[{web 10.0.0.2:80 bob 10.0.0.2:1 false its process is gone false false false 0 }]"] {
+		if !seen["[{web 10.0.0.2:80 bob 10.0.0.2:1 false its member is down false false false 0  }]"] || !seen["[{web 10.0.0.2:80 bob 10.0.0.2:1 false its process is gone false false false 0  }]"] {
 			t.Errorf("saw only %v", seen)
 		}
 	})

@@ -95,7 +95,10 @@ func (r *tokenRig) requestInVain(pattern, token string) *httptest.ResponseRecord
 	ctx, cancel := context.WithTimeout(r.T.Context(), time.Second)
 	defer cancel()
 	method, path, _ := strings.Cut(strings.NewReplacer("{", "", "...", "", "}", "").Replace(pattern), " ")
-	request := httptest.NewRequestWithContext(ctx, method, path+"?level=none", strings.NewReader(`{"member":1}`))
+	if path == "/api/v1/log" {
+		path += "?level=none"
+	}
+	request := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(`{"member":1}`))
 	request.Header.Set("Authorization", "Bearer "+token)
 	answer := httptest.NewRecorder()
 	r.server.ServeHTTP(answer, request)

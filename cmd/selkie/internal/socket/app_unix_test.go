@@ -7,11 +7,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestOnlyOtherUsersFindTheAppSocket(t *testing.T) {
-	m := machine{run: t.TempDir()}
+	m := machine{run: clitest.SocketDir(t)}
 	assert.Must(t, os.Mkdir(m.appDir(), 0o750))
 	at := Endpoint{Network: "unix", Addr: filepath.Join(m.appDir(), "1.sock")}
 	l, err := at.ListenForGroup(t.Context())
@@ -38,7 +39,7 @@ func TestSearchTellsOfAccessToTheSocketOfAStoppedService(t *testing.T) {
 }
 
 func TestAppSocketIsNotOpenedWhereOthersCouldReplaceIt(t *testing.T) {
-	dir := t.TempDir()
+	dir := clitest.SocketDir(t)
 	assert.Must(t, os.Chmod(dir, 0o770))
 	if l, err := (Endpoint{Network: "unix", Addr: filepath.Join(dir, "1.sock")}).ListenForGroup(t.Context()); err == nil {
 		l.Close()
