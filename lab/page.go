@@ -176,7 +176,9 @@ func (z *zoned) describeMaps(query url.Values) any {
 		}
 	}
 	offset, _ := strconv.Atoi(query.Get("offset")) // Without one, it is 0.
-	return sentences.PageOfMap(query.Get("name"), sorted, query.Get("find"), offset)
+	return sentences.PageOfMap(query.Get("name"), sorted, sentences.MapQuery{
+		Find: query.Get("find"), Offset: offset, Whole: query.Get("whole"),
+	})
 }
 
 func (a *app) servePage(ctx context.Context, z *zoned) error {

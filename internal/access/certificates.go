@@ -106,7 +106,7 @@ func refusalOfCertificate(members []Member) []Finding {
 	var admitting []Member
 	undecided, reasons := make(map[string][]Member), make(map[string]bool)
 	for _, m := range where(members, hasAnswered) {
-		reason := escape.Line(m.Verdict.Reason)
+		reason := escape.Visible(m.Verdict.Reason)
 		switch {
 		case !m.IsTLS:
 			undecided["they do not use TLS"] = append(undecided["they do not use TLS"], m)

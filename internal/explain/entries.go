@@ -15,7 +15,7 @@ import (
 const (
 	maxMaps        = 200
 	entriesPerPage = 50
-	maxShownText   = 1000 // At most this many bytes of a value are shown.
+	maxShownText   = 1000 // At most this many bytes of a value are shown at first.
 	maxShownBinary = 24
 )
 
@@ -62,21 +62,28 @@ type Entry struct {
 	Cut    bool   `json:"cut,omitempty"`
 }
 
-// PageOfMap returns the page at offset, or else the last page, of the entries whose keys contain
-// find in any letter case.
-func PageOfMap(name string, entries iter.Seq2[string, []byte], find string, offset int) MapPage {
+// A MapQuery chooses a page of a map.
+type MapQuery struct {
+	Find   string // The keys contain this text, as [escape.Fold] compares it.
+	Offset int
+	Whole  string // The value of this key is not cut. The key is written as in an [Entry].
+}
+
+// PageOfMap returns the page at the query's offset, or else the last page, of the entries that
+// match it.
+func PageOfMap(name string, entries iter.Seq2[string, []byte], query MapQuery) MapPage {
 	type entry struct {
 		key   string
 		value []byte
 	}
 	page := MapPage{Shown: escape.Plain(name), Entries: []Entry{}, PerPage: entriesPerPage}
 	var chosen []entry
-	find = strings.ToLower(find)
+	find := escape.Fold(query.Find)
 	for key, value := range entries {
-		if find != "" && !strings.Contains(strings.ToLower(key), find) {
+		if find != "" && !keyContains(key, find) {
 			continue
 		}
-		if page.Matches%entriesPerPage == 0 && page.Matches <= offset {
+		if page.Matches%entriesPerPage == 0 && page.Matches <= query.Offset {
 			page.Offset = page.Matches
 			chosen = chosen[:0]
 		}
@@ -86,20 +93,33 @@ func PageOfMap(name string, entries iter.Seq2[string, []byte], find string, offs
 		page.Matches++
 	}
 	for _, e := range chosen {
-		page.Entries = append(page.Entries, describeEntry(e.key, e.value))
+		page.Entries = append(page.Entries, describeEntry(e.key, e.value, query.Whole))
 	}
 	return page
 }
 
-func describeEntry(key string, value []byte) Entry {
+// keyContains reports whether a key contains a folded text, which may have the escapes that the
+// reader sees.
+func keyContains(key, find string) bool {
+	return strings.Contains(escape.Fold(key), find) ||
+		strings.Contains(find, `\`) && strings.Contains(escape.Fold(escape.Visible(key)), find)
+}
+
+func describeEntry(key string, value []byte, whole string) Entry {
 	e := Entry{Key: cmp.Or(escape.Visible(key), `""`), Bytes: len(value), Binary: isBinary(value)}
+	most := maxShownText
 	if e.Binary {
-		e.Value = fmt.Sprintf("% x", value[:min(len(value), maxShownBinary)])
-		e.Cut = len(value) > maxShownBinary
-		return e
+		most = maxShownBinary
 	}
-	e.Cut = len(value) > maxShownText
-	e.Value = Lines(strings.ToValidUTF8(string(value[:min(len(value), maxShownText)]), ""))
+	e.Cut = len(value) > most && e.Key != whole
+	if e.Cut {
+		value = value[:most]
+	}
+	if e.Binary {
+		e.Value = fmt.Sprintf("% x", value)
+	} else {
+		e.Value = Lines(strings.ToValidUTF8(string(value), ""))
+	}
 	return e
 }
 

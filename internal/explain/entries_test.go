@@ -18,7 +18,7 @@ func TestValuesStayTextOrAreMarkedAsBinary(t *testing.T) {
 		strings.Repeat("€", 400):    {Value: strings.Repeat("€", 333), Cut: true},
 	} {
 		want.Key, want.Bytes = `a\nb\xff`, len(value)
-		assert.Equal(t, "the entry", describeEntry("a\nb\xff", []byte(value)), want)
+		assert.Equal(t, "the entry", describeEntry("a\nb\xff", []byte(value), ""), want)
 	}
 }
 
@@ -38,7 +38,19 @@ func TestPagesOfAMap(t *testing.T) {
 		{"", 5000, "20 of 120 from 100: Key100"},
 		{"key11", 50, "10 of 10 from 0: Key110"},
 	} {
-		page := PageOfMap("m", entries, c.find, c.offset)
+		page := PageOfMap("m", entries, MapQuery{Find: c.find, Offset: c.offset})
 		assert.Equal(t, "the page", fmt.Sprintf("%d of %d from %d: %s", len(page.Entries), page.Matches, page.Offset, page.Entries[0].Key), c.want)
+	}
+}
+
+func TestKeysAreFoundAsTheyAreShown(t *testing.T) {
+	for key, find := range map[string]string{
+		"10\u00a0KG":    "0 kg",
+		"東京\u3000本社":    "京\u3000本",
+		"می\u200cخواهم": "میخواهم",
+		"a\x1bb":        `a\x1b`,
+	} {
+		entries := func(yield func(string, []byte) bool) { _ = yield(key, nil) && yield("other", nil) }
+		assert.Equal(t, "the matches of "+find, PageOfMap("m", entries, MapQuery{Find: find}).Matches, 1)
 	}
 }

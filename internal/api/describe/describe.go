@@ -100,7 +100,7 @@ func Text(payload []byte) *string {
 func Explained(m selkie.Member) explain.Member {
 	ref := Ref(m)
 	return explain.Member{
-		Name: strings.Clone(escape.Short(ref.Name)), // the history must not keep the tags in memory
+		Name: strings.Clone(escape.Name(ref.Name)), // the history must not keep the tags in memory
 		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: wallclock.Of(m.Since),
 		Generation: m.ID.Generation(), Incarnation: m.Incarnation, Cause: explainedCause(m.Cause),
 	}

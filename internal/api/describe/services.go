@@ -230,7 +230,7 @@ func Offer(m selkie.Member, zone string, o client.Service) explain.Offer {
 	isDrained := servicetag.IsDrain(o.Reason)
 	isExpected := isDrained || IsSetAside(o) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
 	return explain.Offer{
-		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided && !isExpected, Silent: o.Silent,
+		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Visible(o.Reason), Avoided: o.Avoided && !isExpected, Silent: o.Silent,
 		Kept:    o.Stale || o.Silent,
 		Drained: isDrained || Drain(m) != "",
 		Fails:   m.State.Active() && !m.Gone() && !o.Usable && !isExpected,

@@ -64,7 +64,7 @@ func (s *Server) leases(ctx context.Context, quote quoter) *explain.Leases {
 		return &explain.Leases{Voters: []explain.Voter{}, Unavailable: "the voters have not answered yet"}
 	}
 	leases := &explain.Leases{
-		Voters: []explain.Voter{}, Unavailable: escape.Line(l.Unavailable), IsUnavailable: l.Founded && l.Holders == nil, GrantsInSeconds: l.GrantsIn.Seconds(),
+		Voters: []explain.Voter{}, Unavailable: escape.Visible(l.Unavailable), IsUnavailable: l.Founded && l.Holders == nil, GrantsInSeconds: l.GrantsIn.Seconds(),
 	}
 	for _, v := range l.Voters {
 		leases.Voters = append(leases.Voters, explain.Voter{Name: quote(v.Name), Leader: v.Leader, Reachable: v.Reachable})
@@ -73,11 +73,11 @@ func (s *Server) leases(ctx context.Context, quote quoter) *explain.Leases {
 		leases.Holders = []explain.Holder{}
 	}
 	for _, h := range l.Holders {
-		leases.Holders = append(leases.Holders, explain.Holder{Lease: escape.Line(h.Lease), Name: quote(h.Name), Member: quote(h.Member), MemberAddr: h.MemberAddr, Token: h.Token})
+		leases.Holders = append(leases.Holders, explain.Holder{Lease: escape.Visible(h.Lease), Name: quote(h.Name), Member: quote(h.Member), MemberAddr: h.MemberAddr, Token: h.Token})
 	}
 	for _, t := range l.Tenures {
 		leases.Tenures = append(leases.Tenures, explain.Tenure{
-			Lease: escape.Line(t.Lease), Member: quote(t.Member), Token: t.Token, From: t.From, Until: t.Until, BeganEarlier: t.BeganEarlier, Expired: t.Expired,
+			Lease: escape.Visible(t.Lease), Member: quote(t.Member), Token: t.Token, From: t.From, Until: t.Until, BeganEarlier: t.BeganEarlier, Expired: t.Expired,
 		})
 	}
 	return leases

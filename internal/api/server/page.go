@@ -31,7 +31,7 @@ func PageProxy(token string, pass http.HandlerFunc) http.Handler {
 
 // Health assesses the cluster's health from local state. Unlike GET /api/v1/health, it does not
 // query the lease voters.
-func (s *Server) Health() explain.Health { return s.scene(escape.Short).Health(s.agent(escape.Short)) }
+func (s *Server) Health() explain.Health { return s.scene(escape.Name).Health(s.agent(escape.Name)) }
 
 func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
 	scene, a := s.sceneAndAgent(r)
@@ -156,7 +156,9 @@ func (s *Server) getMapsOverview(w http.ResponseWriter, r *http.Request) {
 			return len(list.Maps) > 0
 		}
 		name := query.Get("name")
-		page := explain.PageOfMap(name, s.node.Map(name).All(), query.Get("find"), int(offset))
+		page := explain.PageOfMap(name, s.node.Map(name).All(), explain.MapQuery{
+			Find: query.Get("find"), Offset: int(offset), Whole: query.Get("whole"),
+		})
 		answer = page
 		return page.Matches > 0
 	})

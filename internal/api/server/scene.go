@@ -27,7 +27,7 @@ func quoterFor(r *http.Request) quoter {
 	if r.URL.Query().Get("text") == "plain" {
 		return escape.Plain
 	}
-	return escape.Short
+	return escape.Name
 }
 
 // scene returns a snapshot of the cluster and its history, with the members' services but not their
@@ -66,7 +66,7 @@ func (s *Server) sceneOf(inv *inventory, quote quoter, isFull bool) *explain.Sce
 func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 	shown := describe.Explained(m)
 	if m.State.Active() {
-		shown.Drained = escape.Line(describe.Drain(m))
+		shown.Drained = escape.Visible(describe.Drain(m))
 	}
 	zone := describe.Zone(m)
 	shown.Services = slices.Grow(shown.Services, len(offers))
@@ -85,6 +85,8 @@ const maxShownTags = 32
 
 // shortTags returns a member's first tags, without the tags of services and drains, which the web
 // UI shows separately.
+//
+// TODO: The panel of a member has no way to show the rest of a tag above [escape.MaxShort] bytes.
 func shortTags(m selkie.Member, quote quoter) map[string]string {
 	tags := make(map[string]string)
 	for key, value := range m.Tags() {
@@ -107,14 +109,14 @@ func (s *Server) agent(quote quoter) explain.Agent {
 		Probes: p.Probes, ProbesFailed: p.ProbesFailed, Pauses: p.Pauses, Refutations: p.Refutations, Renewals: p.Renewals,
 	}
 	if err := s.node.Ready(); err != nil {
-		a.NotReady = escape.Line(strings.TrimPrefix(strings.TrimPrefix(err.Error(), "selkie: "), "not ready: "))
+		a.NotReady = escape.Visible(strings.TrimPrefix(strings.TrimPrefix(err.Error(), "selkie: "), "not ready: "))
 	}
 	for _, problem := range s.problems() {
-		problem.Text = escape.Line(problem.Text)
+		problem.Text = escape.Visible(problem.Text)
 		a.Problems = append(a.Problems, problem)
 	}
 	for _, w := range s.warnings() {
-		a.Warnings = append(a.Warnings, concern.Problem{Kind: w.Kind, Text: escape.Line(w.Text)})
+		a.Warnings = append(a.Warnings, concern.Problem{Kind: w.Kind, Text: escape.Visible(w.Text)})
 	}
 	keys := s.keys()
 	announcing := make(map[selkie.ID]bool)

@@ -90,9 +90,9 @@ func activeMember(node *selkie.Node, name string) (selkie.ID, error) {
 	}
 	switch len(found) {
 	case 0:
-		return selkie.ID{}, fmt.Errorf("this agent knows no active member called %s", escape.Short(name))
+		return selkie.ID{}, fmt.Errorf("this agent knows no active member called %s", escape.Name(name))
 	case 1:
 		return found[0], nil
 	}
-	return selkie.ID{}, fmt.Errorf("%d active members are called %s: give each voter its own --name", len(found), escape.Short(name))
+	return selkie.ID{}, fmt.Errorf("%d active members are called %s: give each voter its own --name", len(found), escape.Name(name))
 }
