@@ -3,21 +3,57 @@
 import { $, h, put } from "./dom.js";
 import { call } from "./agent.js";
 
+const answered = {}; // This has the time of each answer, by the id of the element that shows its age.
+let reached = []; // These rows of the survey have an answer.
+
 // compareAccess shows whether all members accept the same keys, trust the same CAs and have the same revocations.
 async function compareAccess() {
+  noteAnswer("accessage", undefined);
   put("access", h("p", { class: "quiet" }, "Asking…"));
   const { findings } = await call("access").catch((e) => ({ findings: [{ level: "warn", check: "unknown", text: e.message }] }));
   const tones = { fail: "bad", warn: "warn", skip: "warn" };
   put("access", findings.map((f) => h("p", {}, h("b", { class: tones[f.level] ?? "" }, `${f.check}: `), f.remedy ? `${f.text}. To do: ${f.remedy}.` : `${f.text}.`)));
+  noteAnswer("accessage", Date.now());
 }
 
 async function survey() {
+  reached = [];
+  noteAnswer("reachage", undefined);
   put("reachsay", "Asking…");
-  const { text, rows } = await call("survey", {}, "POST").catch((e) => ({ text: e.message }));
+  const { text, rows } = await call("survey", {}, "POST").catch((e) => ({ text: `They could not be asked: ${e.message}` }));
+  reached = rows?.filter((r) => r.rtt_seconds) ?? [];
+  noteAnswer("reachage", Date.now());
   put("reachsay", text);
+  $("matrix").classList.remove("outdated");
   put("matrix", rows && h("table", {},
     h("tr", {}, ["round trips in ms", "active", "clock"].map((t) => h("th", {}, t)), rows.map((r) => h("th", { class: "to" }, h("span", {}, r.name)))),
     rows.map(surveyRow)));
+}
+
+// noteMembers withdraws the verdict of the survey once a member that has answered is gone. A list
+// that was requested before the answer proves nothing.
+export function noteMembers(members, requested) {
+  if (!(requested > answered.reachage)) return;
+  const gone = reached.find((r) => !members.some((m) => m.addr === r.addr && ["alive", "suspect"].includes(m.state)));
+  if (!gone) return;
+  reached = [];
+  put("reachsay", h("b", { class: "warn" }, "This result is outdated. "), `${gone.name} has gone down or left since, so ask them again.`);
+  $("matrix").classList.add("outdated");
+}
+
+function noteAnswer(id, time) {
+  answered[id] = time;
+  drawChecks();
+}
+
+export function drawChecks() {
+  for (const [id, time] of Object.entries(answered)) put(id, time && `Asked ${ageOf(time)} ago`);
+}
+
+function ageOf(time) {
+  const seconds = Math.max(0, Date.now() - time) / 1000;
+  const [size, unit] = seconds < 60 ? [1, "s"] : seconds < 3600 ? [60, "min"] : [3600, "h"];
+  return `${Math.floor(seconds / size)} ${unit}`;
 }
 
 function surveyRow(r, i, rows) {

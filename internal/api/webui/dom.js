@@ -1,20 +1,24 @@
 // This file builds and updates elements.
 
+import { keepFocus } from "./focus.js";
+
 export const $ = (id) => document.getElementById(id);
 export const byText = new Intl.Collator("en", { numeric: true }).compare;
 
 // h and s describe an element of HTML and of SVG. Strings become text, never markup.
 const describe = (space) => (tag, attributes = {}, ...children) => ({ space, tag, attributes, children: children.flat(2).filter(Boolean) });
 export const h = describe("http://www.w3.org/1999/xhtml"), s = describe("http://www.w3.org/2000/svg");
-export const facts = (pairs) => h("dl", {}, pairs.map(([k, v]) => [h("dt", {}, k), h("dd", {}, v)]));
 
-// put changes the content of a box. Nodes that stay the same keep their focus and marked text.
-export function put(id, ...children) {
-  const focused = document.activeElement, addr = $(id).contains(focused) && focused.dataset.addr;
-  patch($(id), h("div", {}, ...children));
-  if (addr && document.activeElement.dataset.addr !== addr) buttonOf(id, addr)?.focus({ preventScroll: true });
+// facts lists names with their values. A long name gets a line of its own.
+export function facts(pairs) {
+  const isLong = (name) => [name].flat().map((part) => part.children ?? part).join("").length > 20;
+  return h("dl", {}, pairs.map(([k, v]) => [h("dt", isLong(k) ? { class: "long" } : {}, k), h("dd", {}, v)]));
 }
-export const buttonOf = (id, addr) => $(id).querySelector(`[data-addr="${CSS.escape(addr)}"]`);
+
+// put changes the content of a box. Nodes that stay the same keep their marked text.
+export function put(id, ...children) {
+  keepFocus($(id), () => patch($(id), h("div", {}, ...children)));
+}
 
 const shown = new WeakMap(); // the description that each element has now
 
@@ -38,6 +42,7 @@ function patch(element, next) {
 const create = (child) => (child.tag ? patch(document.createElementNS(child.space, child.tag), child) : child);
 
 export const quiet = (text) => h("p", { class: "quiet" }, text);
+export const outdated = (answer) => answer.isOutdated && quiet("This is the agent's last answer, which may be outdated.");
 export const count = (n, noun) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 
 // shortVersion abbreviates the commit at the end of "selkie VERSION COMMIT", or drops it if the
@@ -74,6 +79,8 @@ export function share({ name, have, of, text, kept }, title = name, resting = 0)
   const isShort = have + resting < of, isOut = isShort && !have && !kept;
   const bar = (percent, kind) => s("rect", { width: `${percent}%`, height: 12, class: kind });
   return h("div", { class: isOut ? "share none" : "share" }, h("b", {}, title),
-    s("svg", { height: 12, "aria-hidden": true }, bar(100, "rest"), bar(100 * have / Math.max(1, of), isShort ? "part" : "whole")),
-    h("span", {}, `${have} of ${of}`), h("p", {}, text));
+    h("div", { class: "gauge" },
+      s("svg", { height: 12, "aria-hidden": true }, bar(100, "rest"), bar(100 * have / Math.max(1, of), isShort ? "part" : "whole")),
+      h("span", {}, `${have} of ${of}`)),
+    h("p", {}, text));
 }

@@ -1,33 +1,37 @@
 // This file draws the maps, and the entries of the one in the URL. Both look at every entry of the agent's copy, so they
 // are read less often than the overview.
 
-import { $, count, firstOf, h, put, quiet, table } from "./dom.js";
-import { ask, oneAtATime } from "./agent.js";
+import { $, count, firstOf, h, outdated, put, quiet, table } from "./dom.js";
+import { askAgain, oneAtATime } from "./agent.js";
 import { chosen, link } from "./route.js";
 
-let list = { maps: [] };
+let list;
 let name, page, offset = 0; // of the chosen map
+let found; // the search that the page answers
+let whole = ""; // the key whose value is shown to its end
 
 export async function readMaps() {
-  list = await ask("overview/maps");
+  list = await askAgain(list, "overview/maps");
   await readEntries();
 }
 
 export const readEntries = oneAtATime(async () => {
-  if (chosen("maps") !== name) [name, offset, $("key").value] = [chosen("maps"), 0, ""];
-  const asked = offset;
-  page = name && await ask("overview/maps", { name, offset, find: $("key").value.trim() });
+  if (chosen("maps") !== name) [name, offset, found, whole, $("key").value] = [chosen("maps"), 0, undefined, "", ""];
+  const asked = offset, find = $("key").value.trim();
+  page = name && await askAgain(find === found && page, "overview/maps", { name, offset, find, ...whole && { whole } });
+  found = find;
   if (offset === asked) offset = page?.offset ?? offset;
   drawMaps();
 });
 
 export function drawMaps() {
+  if (!list) return;
   $("data").hidden = !list.error && !list.maps.length && !page;
   const [some, more] = firstOf("maps", list.maps ?? [], 24, list.more);
   const item = (m) => h("li", {}, link("maps", m.name, [h("b", {}, m.shown), ` ${count(m.keys, "key")}`], m.name === name ? { "aria-current": "true" } : {}));
   put("maps", some.map(item));
   const caveat = list.incomplete && quiet(`The cluster may have more maps and keys: ${list.incomplete}`);
-  put("moremaps", list.error ? quiet(`The maps are unknown: ${list.error}`) : more, caveat);
+  put("moremaps", list.error ? quiet(`The maps are unknown: ${list.error}`) : more, caveat, outdated(list));
   $("map").hidden = !page;
   if (page) drawEntries(page);
 }
@@ -40,14 +44,16 @@ function drawEntries({ shown, entries = [], matches = 0, offset = 0, per_page: p
   $("previous").setAttribute("aria-disabled", offset === 0); // A disabled button would lose the focus.
   $("next").setAttribute("aria-disabled", last >= matches);
   if (error) return put("entries", quiet(`They are unknown: ${error}`));
-  if (!matches) return put("entries", quiet($("key").value.trim() ? "No key contains this text." : "This map has no keys."));
-  put("entries", table(["key", "value"], entries.map((e) => [h("code", {}, e.key), valueOf(e)])));
+  if (!matches) return put("entries", outdated(page), quiet(found ? "No key contains this text." : "This map has no keys."));
+  put("entries", outdated(page), table(["key", "value"], entries.map((e) => [h("code", {}, e.key), valueOf(e)])));
 }
 
-function valueOf({ value, bytes, binary, cut }) {
+function valueOf({ key, value, bytes, binary, cut }) {
   const note = (text) => h("span", { class: "note" }, text);
   if (!bytes) return note("empty");
-  return [binary && note(`binary, ${count(bytes, "byte")}`), h("code", {}, value, cut && " …"), cut && !binary && note(count(bytes, "byte"))];
+  const size = count(bytes, "byte"), isWhole = !cut && key === whole;
+  const button = (cut || isWhole) && h("button", { type: "button", "data-key": key, "aria-expanded": `${isWhole}` }, cut ? `Show all ${size}` : "Show less");
+  return [binary && note(`binary, ${size}`), h("code", isWhole ? { class: "all" } : {}, value, cut && " …"), button];
 }
 
 function turn(pages) {
@@ -58,6 +64,11 @@ function turn(pages) {
 
 $("previous").addEventListener("click", () => turn(-1));
 $("next").addEventListener("click", () => turn(1));
+$("entries").addEventListener("click", ({ target: { dataset: { key } } }) => {
+  if (!key) return;
+  whole = key === whole ? "" : key;
+  readEntries();
+});
 $("key").addEventListener("input", () => {
   offset = 0;
   readEntries();

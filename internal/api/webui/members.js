@@ -1,11 +1,13 @@
 // This file draws the members, and the history of the one in the URL.
 
-import { $, buttonOf, byText, facts, h, put, quiet, shortVersion, tones } from "./dom.js";
-import { ask } from "./agent.js";
+import { $, byText, facts, h, outdated, put, quiet, shortVersion, tones } from "./dom.js";
+import { askAgain } from "./agent.js";
 import { chosen, go, link } from "./route.js";
+import { closest, hasAll, termsOf } from "./search.js";
 
 let overview;
 let why; // the history of the chosen member
+let whose; // the name or address for which it was read
 let cursor; // the address of the cell that the Tab key reaches
 
 const choices = {}; // the tags that the user chose for "group" and "colour"
@@ -33,28 +35,30 @@ function drawChoices() {
   }
 }
 
-function matches(m, text) {
-  return !text || [m.name, m.addr, stateOf(m), ...marksOf(m), ...offersOf(m).map((o) => o.name), ...tagsOf(m).map((t) => t.join("="))].some((x) => x.toLowerCase().includes(text));
-}
-const wanted = () => $("find").value.trim().toLowerCase();
+const textsOf = (m) => [m.name, m.addr, stateOf(m), ...marksOf(m), ...offersOf(m).map((o) => o.name), ...tagsOf(m).map((t) => t.join("="))];
+const wanted = () => termsOf($("find").value);
 
-function firstMatch() {
-  const found = overview?.members.filter((m) => matches(m, wanted())) ?? [];
-  return found.find((m) => !m.moved_to) ?? found[0];
+function matching() {
+  const terms = wanted();
+  return overview?.members.filter((m) => !terms.length || hasAll(textsOf(m), terms)) ?? [];
 }
+
+// widthOf counts the characters of East Asian scripts twice.
+const widthOf = (name) => name.replace(/[\u2e80-\ud7ff]/g, "..").length;
 
 function drawGrid() {
   const all = overview.members.sort((a, b) => byText(a.name, b.name)), n = all.length;
-  const key = $("group").value, colour = $("colour").value, find = wanted();
+  const key = $("group").value, colour = $("colour").value, found = new Set(matching());
   const values = colour ? [...new Set(all.map((m) => tagOf(m, colour)))].sort(byText).slice(0, 7) : [];
   const shade = (value) => `t${values.includes(value) ? values.indexOf(value) : 7}`;
   if (!all.some((m) => m.addr === cursor)) cursor = all.find((m) => m.self)?.addr;
-  const draw = (m) => cell(m, n <= 48, colour && shade(tagOf(m, colour)), !matches(m, find) && "dim");
+  const draw = (m) => cell(m, n <= 48, colour && shade(tagOf(m, colour)), !found.has(m) && "dim");
   const groups = [...Map.groupBy(all, (m) => tagOf(m, key))].sort(([a], [b]) => byText(a, b));
   $("grid").className = n <= 48 ? "named" : n <= 300 ? "middle" : n <= 3000 ? "many" : "crowd";
   // Names often differ only at their end, so a tile is as wide as the longest, up to a limit. Then it wraps.
-  if (n <= 48) $("grid").style.setProperty("--name", `${Math.min(24, Math.max(...all.map((m) => m.name.length)))}ch`);
+  if (n <= 48) $("grid").style.setProperty("--name", `${Math.min(40, Math.max(...all.map((m) => widthOf(m.name))))}ch`);
   put("grid", groups.map(([name, members]) => group(name, members, draw)));
+  put("found", wanted().length > 0 && (found.size ? `${found.size} of ${n} found` : "No member matches this search."));
   const swatch = (kind, text) => h("span", {}, h("i", { class: kind }), text);
   put("legend", why?.episodes?.[0]?.accusers && swatch("accuses", "reported it"),
     values.map((v) => swatch(shade(v), v)), ["alive", "suspect", "down", "left"].slice(colour ? 1 : 0).map((x) => swatch(x, x)),
@@ -84,7 +88,7 @@ function drawChosen() {
   const offers = offersOf(m).map((o) => [["service ", link("services", o.name)], `${o.addr}, ${o.unusable ? `${o.avoided ? "avoided" : o.silent ? "kept" : "not usable"}: ${o.unusable}` : "usable"}`]);
   const leases = (overview.leases?.holders ?? []).filter((x) => x.member_addr === m.addr).map((x) => [`lease ${x.lease}`, x.held ? `held for ${x.held}` : "held"]);
   const version = m.version && h("p", { class: "version" }, shortVersion(`selkie ${m.version}`));
-  put("story", h("h3", {}, why.text), m.drained && h("p", {}, `It is ${m.drained}`), version, facts([...offers, ...leases, ...tagsOf(m)]),
+  put("story", h("h3", {}, why.text), outdated(why), m.drained && h("p", {}, `It is ${m.drained}`), version, facts([...offers, ...leases, ...tagsOf(m)]),
     why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));
 }
 
@@ -98,11 +102,10 @@ export function drawMembers(latest) {
 // readMember fetches the history of the chosen member.
 export async function readMember() {
   const member = chosen("members"), before = why?.addr;
-  const answer = member && await ask("why", { member });
+  const answer = member && await askAgain(member === whose && why, "why", { member });
   if (member !== chosen("members")) return;
-  why = answer;
+  [why, whose] = [answer, member];
   if (why?.addr && why.addr !== before) cursor = why.addr;
-  if (before && !location.hash) buttonOf("grid", before)?.focus();
 }
 
 function moveCursor(event) {
@@ -117,11 +120,11 @@ function moveCursor(event) {
 }
 
 function chooseFirstMatch() {
-  const m = firstMatch();
+  const m = closest(matching(), wanted());
   if (m) go("members", m.addr);
 }
 
 for (const id of ["group", "colour"]) $(id).addEventListener("input", () => { choices[id] = $(id).value; });
 $("grid").addEventListener("click", (e) => e.target.dataset.addr && go("members", e.target.dataset.addr));
 $("grid").addEventListener("keydown", moveCursor);
-$("find").addEventListener("keydown", (e) => e.key === "Enter" && chooseFirstMatch());
+$("find").addEventListener("keydown", (e) => e.key === "Enter" && !e.isComposing && chooseFirstMatch());

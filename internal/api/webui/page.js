@@ -3,13 +3,13 @@
 import { $, facts, h, put, share, shortVersion, toggle } from "./dom.js";
 import { call, every } from "./agent.js";
 import { storedToken, takeToken } from "./token.js";
-import { go } from "./route.js";
+import { closeOnEscape, reveal } from "./panels.js";
 import { drawMembers, readMember } from "./members.js";
 import { drawServices, readService } from "./services.js";
 import { drawLeases } from "./leases.js";
 import { drawMaps, readEntries, readMaps } from "./maps.js";
 import { drawTimeline } from "./timeline.js";
-import "./checks.js";
+import { drawChecks, noteMembers } from "./checks.js";
 
 let overview; // the latest one
 let isLive = false;
@@ -32,13 +32,15 @@ async function readOverview() {
 // describeFailure says in a few words why the page is not live.
 function describeFailure() {
   if (failure?.isRefusalOfSee) return "The agent refuses the token of selkie see";
+  if (failure?.isLocked) return "The agent refuses access";
   if (failure?.status !== 401 && failure?.status !== 403) return "The agent does not answer";
   if (storedToken()) return "The agent refuses the token";
   return failure.status === 401 ? "The agent needs a token" : "The agent refuses access";
 }
 
 async function refresh() {
-  const next = await readOverview();
+  const began = Date.now(), next = await readOverview(), isFirst = next && !overview;
+  if (next) noteMembers(next.members, began);
   if (next) await Promise.all([readMember(), readService()]); // otherwise they stay, like the rest of the page
   overview = next ?? overview;
   isLive = Boolean(next);
@@ -47,6 +49,7 @@ async function refresh() {
   $("live").classList.toggle("lost", !isLive);
   document.body.classList.toggle("stale", !isLive);
   draw();
+  if (isFirst) every(3000, readMaps).then(reveal);
 }
 
 const levelOf = (health) => health?.health ?? "unknown";
@@ -60,7 +63,8 @@ function drawTab(health) {
 
 function draw() {
   drawTab(isLive && overview);
-  if (!overview) return;
+  drawChecks();
+  if (!overview) return put("headline", failure && describeFailure());
   const start = performance.now();
   drawHead();
   drawMembers(overview);
@@ -95,22 +99,16 @@ async function follow() {
   reveal();
 }
 
-function reveal() {
-  const panel = ["who", "service", "map"].map($).find((e) => !e.hidden);
-  panel?.scrollIntoView({ block: "nearest" });
-}
-
 addEventListener("click", ({ target }) => {
-  if (target.matches(".close")) go();
   if (!target.dataset?.list) return;
   toggle(target.dataset.list);
   draw();
 });
 addEventListener("input", draw);
-addEventListener("keydown", (e) => e.key === "Escape" && !(e.target.id === "key" && e.target.value) && go());
+addEventListener("keydown", (e) => failure?.needsToken || closeOnEscape(e)); // Otherwise the key is meant for the dialog.
 addEventListener("hashchange", follow);
 takeToken();
-every(1000, refresh).then(() => every(3000, readMaps)).then(reveal);
+every(1000, refresh);
 every(5000, () => call("versions").catch(() => {})); // the next overview has them
 // TODO: If the token is revoked while the tab is hidden, the page behind the dialog still says "live".
 every(10000, async () => drawTab(await call("health").catch(readOverview)), true); // a hidden tab shows only its icon

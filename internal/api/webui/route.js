@@ -9,11 +9,14 @@ export const link = (kind, name, text = name, attributes = {}) => h("a", { href:
 export function chosen(kind) {
   const prefix = `#/${kind}/`;
   if (!location.hash.startsWith(prefix)) return undefined;
-  const name = location.hash.slice(prefix.length);
+  return decode(location.hash.slice(prefix.length)) || undefined;
+}
+
+export function decode(text) {
   try {
-    return decodeURIComponent(name) || undefined;
+    return decodeURIComponent(text);
   } catch {
-    return name; // It has a percent sign of its own.
+    return text; // It has a percent sign of its own.
   }
 }
 

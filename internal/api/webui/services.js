@@ -1,14 +1,14 @@
 // This file draws the services, the drains, and the endpoints of the service in the URL.
 
-import { $, firstOf, h, put, quiet, share, table } from "./dom.js";
-import { ask } from "./agent.js";
+import { $, firstOf, h, outdated, put, quiet, share, table } from "./dom.js";
+import { askAgain } from "./agent.js";
 import { chosen, link } from "./route.js";
 
 let service; // the chosen one
 
 export async function readService() {
   const name = chosen("services");
-  const answer = name && { name, ...await ask("overview/service", { name }) };
+  const answer = name && { name, ...await askAgain(name === service?.name && service, "overview/service", { name }) };
   if (name === chosen("services")) service = answer;
 }
 
@@ -21,7 +21,7 @@ export function drawServices(overview) {
   put("moreservices", more);
   put("drains", drains.map((text) => h("li", {}, text)));
   $("service").hidden = !service;
-  if (service) put("endpoints", h("h3", {}, `Endpoints of ${service.name}`), endpointsOf(service));
+  if (service) put("endpoints", h("h3", {}, `Endpoints of ${service.name}`), outdated(service), endpointsOf(service));
 }
 
 const tones = { "not usable": "bad", avoided: "warn", kept: "warn" };

@@ -3,11 +3,16 @@
 package browser
 
 import (
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestPageOfAProgramBelowAPrefix(t *testing.T) {
@@ -33,4 +38,21 @@ func TestPageOfAProgramBelowAPrefix(t *testing.T) {
 
 	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
 	b.says("headline", " is down")
+}
+
+func TestPageOfAProgramWithoutATokenGivesTheReason(t *testing.T) {
+	node, err := selkie.Start(t.Context(), selkie.Config{Bind: "127.0.0.1:0", Cluster: "default"})
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, node.Close()) })
+	program := httptest.NewServer(admin.New(node, admin.Options{}))
+	t.Cleanup(program.Close)
+	b := newTab(t)
+	for _, hash := range []string{"", "#token=a-token-of-the-test"} {
+		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(program.URL+hash))
+		b.says("failure", "this program serves only its probes: set admin.Options.Token")
+		assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
+		assert.Equal(t, "the title", eval[string](b, "document.title"), "The agent refuses access")
+		b.says("headline", "The agent refuses access")
+	}
+	b.fits("locked")
 }

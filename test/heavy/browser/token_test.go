@@ -132,6 +132,37 @@ func TestPageOfSeeTellsARefusedTokenFromADeadAgent(t *testing.T) {
 	b.says("headline", "The agent does not answer")
 }
 
+func TestPageTakesAnyTokenFromItsURL(t *testing.T) {
+	const token = "a+token/with&signs=="
+	dir := t.TempDir()
+	_, endpoint := startWithTokens(t, dir)
+	writeToken(t, dir, "read", token)
+	b := newTab(t)
+	for _, written := range []string{token, url.QueryEscape(token)} {
+		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(endpoint+"/#/members/guarded&token="+written))
+		assert.Equal(t, "the stored token", eval[string](b, "Object.values(sessionStorage).join()"), token)
+		assert.Equal(t, "the URL", eval[string](b, "location.hash"), "#/members/guarded")
+		eval[bool](b, "sessionStorage.clear(), true")
+	}
+	b.do(chromedp.Navigate(endpoint + "/#token=" + token))
+	b.says("headline", "This agent is alone")
+}
+
+func TestPageKeepsADeepLinkWhileItAsksForTheToken(t *testing.T) {
+	_, endpoint := startWithTokens(t, t.TempDir())
+	b := newTab(t)
+	b.do(chromedp.Navigate(endpoint + "/#/members/guarded&token="))
+	b.asksForToken("The agent needs a token", "The token in the URL is empty")
+	b.do(chromedp.KeyEvent(" " + kb.Enter))
+	b.says("refusal", "The token is empty")
+
+	b.do(chromedp.KeyEvent(kb.Backspace + kb.Escape + kb.Escape))
+	assert.Equal(t, "the URL", eval[string](b, "location.hash"), "#/members/guarded")
+	b.asksForToken("The agent needs a token", "")
+	b.do(chromedp.KeyEvent(readToken + kb.Enter))
+	b.says("who", "guarded (")
+}
+
 // startWithTokens starts an agent whose token files, read and metrics, are in a directory.
 func startWithTokens(t *testing.T, dir string) (agent process, endpoint string) {
 	agent = start(t, build(t, "./cmd/selkie"), "agent", "--name", "guarded", "--bind", "127.0.0.1:0",
