@@ -3,15 +3,12 @@
 package browser
 
 import (
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -41,14 +38,10 @@ func TestPageOfAProgramBelowAPrefix(t *testing.T) {
 }
 
 func TestPageOfAProgramWithoutATokenGivesTheReason(t *testing.T) {
-	node, err := selkie.Start(t.Context(), selkie.Config{Bind: "127.0.0.1:0", Cluster: "default"})
-	assert.Must(t, err)
-	t.Cleanup(func() { assert.Must(t, node.Close()) })
-	program := httptest.NewServer(admin.New(node, admin.Options{}))
-	t.Cleanup(program.Close)
+	program := start(t, build(t, "./test/heavy/browser/testdata/locked.go"))
 	b := newTab(t)
 	for _, hash := range []string{"", "#token=a-token-of-the-test"} {
-		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(program.URL+hash))
+		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(program.addr+hash))
 		b.says("failure", "this program serves only its probes: set admin.Options.Token")
 		assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
 		assert.Equal(t, "the title", eval[string](b, "document.title"), "The agent refuses access")
