@@ -38,7 +38,7 @@ func TestPageOfAProgramBelowAPrefix(t *testing.T) {
 }
 
 func TestPageOfAProgramWithoutATokenGivesTheReason(t *testing.T) {
-	program := start(t, build(t, "./test/heavy/browser/testdata/locked.go"))
+	program := start(t, build(t, "./admin/testdata/locked"))
 	b := newTab(t)
 	for _, hash := range []string{"", "#token=a-token-of-the-test"} {
 		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(program.addr+hash))

@@ -1,4 +1,5 @@
-// This program serves the handler of a node without a token, and prints its URL.
+// This program serves the handler of a node without a token for the browser tests, and prints its
+// URL.
 package main
 
 import (
