@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestPageOfAProgramBelowAPrefix(t *testing.T) {
@@ -33,4 +35,17 @@ func TestPageOfAProgramBelowAPrefix(t *testing.T) {
 
 	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
 	b.says("headline", " is down")
+}
+
+func TestPageOfAProgramWithoutATokenGivesTheReason(t *testing.T) {
+	program := start(t, build(t, "./admin/testdata/locked"))
+	b := newTab(t)
+	for _, hash := range []string{"", "#token=a-token-of-the-test"} {
+		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(program.addr+hash))
+		b.says("failure", "this program serves only its probes: set admin.Options.Token")
+		assert.Equal(t, "the dialog is open", eval[bool](b, `document.getElementById("login").open`), false)
+		assert.Equal(t, "the title", eval[string](b, "document.title"), "The agent refuses access")
+		b.says("headline", "The agent refuses access")
+	}
+	b.fits("locked")
 }
