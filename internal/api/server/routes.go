@@ -314,7 +314,7 @@ var routeTable = []route{
 		pattern:   "GET /api/v1/overview/maps",
 		handler:   (*Server).getMapsOverview,
 		role:      RoleRead,
-		check:     withoutFilters("name", "key"),
+		check:     withoutFilters("name"),
 		isForPage: true,
 	},
 	{
