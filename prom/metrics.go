@@ -35,7 +35,7 @@ var (
 	metricStreamProbes   = desc("stream_probes_total", "Probes that were repeated over TCP.")
 	metricStreamAcks     = desc("stream_acks_total", "Probes that were answered only over TCP.")
 	metricDials          = desc("dials_total", "Connections to check whether a process still runs.")
-	metricDialsRefused   = desc("dials_refused_total", "Connections to check a process that were refused, which means that the process is gone.")
+	metricDialsRefused   = desc("dials_refused_total", "Connections to check a process that were refused, by its machine or by a firewall.")
 	metricDialsDropped   = desc("dials_dropped_total", "Checks of a process that were skipped because too many were waiting.")
 	metricEntriesRefused = desc("entries_refused_total", "Map entries and tags from other members that exceeded a limit or had a timestamp in the future.")
 	metricPayloadsLost   = desc("payloads_lost_total", "Payloads that were dropped because the program did not read them in time, or could not be reached.", "kind")

@@ -69,3 +69,19 @@ func TestProgramOfTheReadmeJoinsItsAgent(t *testing.T) {
 		t.Errorf("members after the end of the program: %s", list)
 	}
 }
+
+// The demo uses only loopback, so it needs no machine of its own.
+func TestFirstCommandsOfTheReadmeShowTheDemoAndInstall(t *testing.T) {
+	t.Parallel()
+	skipUnlessReal(t)
+	bin := t.TempDir()
+	sh := exec.CommandContext(t.Context(), "sh", "-ec", part(t, shipped(t, "README.md"), "(?s)^```sh\n(go run .*?)^```"))
+	sh.Dir = "../.."
+	sh.Env = append(os.Environ(), "GOBIN="+bin, "XDG_STATE_HOME="+t.TempDir())
+	said, err := sh.CombinedOutput()
+	if err != nil || !strings.Contains(string(said), "down") {
+		t.Fatalf("%v: %s", err, said)
+	}
+	_, err = os.Stat(filepath.Join(bin, "selkie"))
+	assert.Must(t, err)
+}
