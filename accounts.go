@@ -35,11 +35,15 @@ func (p *publisher) inherit(accounts []departure.Account) {
 	for _, a := range accounts {
 		at := a.ID.Addr()
 		known, _ := p.core.Member(at)
+		if known.ID != a.ID || known.State == swim.Suspect {
+			p.overdue[a.ID] = a
+		}
 		if known.ID != a.ID || known.State != a.State || known.Active() || p.isHidden(at) {
 			continue
 		}
 		listed, _ := d.find(at)
 		if listed.ID == a.ID && listed.State == a.State && !listed.gainsFrom(a) {
+			d.backdate(listed, a)
 			continue
 		}
 		age := now.Sub(a.Since) // The age is negative if the clock was set back.
@@ -53,6 +57,33 @@ func (p *publisher) inherit(accounts []departure.Account) {
 	if len(d.changed) > 0 {
 		p.finish(d, before, nil, now)
 	}
+}
+
+// backdate gives a listed member the time of an earlier account if this node has never heard it,
+// and returns its record. Gossip may bring a failure long after it has happened.
+func (d *draft) backdate(m Member, a departure.Account) Member {
+	listed, _ := d.find(m.ID.Addr())
+	if listed != m || m.Cause == nil || !m.Cause.LastHeard.IsZero() || !a.Since.Before(m.Since) {
+		return m
+	}
+	m.Since = m.Since.Add(a.Since.Sub(m.Since)) // This keeps the reading of the monotonic clock.
+	m.BeganEarlier = a.BeganEarlier
+	d.remove(m.ID.Addr()) // Otherwise the listed time would stay.
+	return d.set(m)
+}
+
+// settleOverdue applies the account of a suspect once it is down, and drops it if the suspicion
+// ends in any way. It returns the member's record.
+func (p *publisher) settleOverdue(d *draft, m Member) Member {
+	a, isOverdue := p.overdue[m.ID]
+	if !isOverdue || m.State == Suspect {
+		return m
+	}
+	delete(p.overdue, m.ID)
+	if m.State != Down {
+		return m
+	}
+	return d.backdate(m, a)
 }
 
 // gainsFrom reports whether an account of a listed member's state says more than the view. A

@@ -207,10 +207,10 @@ func (q *Inquiry) handleHello(answer []byte) error {
 	ours, theirs := q.doubt.since, readHistory(answer).since
 	isEmpty := binary.BigEndian.Uint64(answer[historySize:]) == 0
 	q.hasBegun = true
-	isAsOld := max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
+	q.ranBeside = theirs <= q.doubt.until
+	isAsOld := q.ranBeside && max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
 	q.isOver = isEmpty || (isAsOld && !q.hasMoved)
 	q.isAcquainted = q.isAcquainted || isAsOld
-	q.ranBeside = theirs <= q.doubt.until
 	if q.isOver {
 		return nil
 	}

@@ -113,7 +113,12 @@ func TestAnExperimentOfTwoOverwritesNothing(t *testing.T) {
 						all = w.cluster(1)
 					}
 					first := w.start(5, w.home(5))
-					w.experiment(6, w.home(6), seeds(5))
+					second := w.start(6, w.home(6), seeds(5))
+					assert.Must(t, second.WaitReady(t.Context()))
+					first.setRate("1")
+					assert.Must(t, first.Map("settings").Set("debug", []byte("on")))
+					time.Sleep(100 * time.Millisecond) // They have not compared their maps yet.
+					second.leave()
 					first.leave()
 					if !isOlder {
 						all = w.cluster(1)

@@ -168,3 +168,20 @@ func TestEarlierFailuresNeedNotFitIntoAPacket(t *testing.T) {
 		}
 	})
 }
+
+// The survivor of a pair has had nobody to tell, so the newcomer also gets its verdict as gossip.
+func TestNewcomerTakesTheTimeOfAFailureThatIsStillNews(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 2, func(i int, c *selkie.Config) { c.Name = fmt.Sprint("m", i) })
+		assert.Must(t, f.nodes[1].Close())
+		time.Sleep(100 * time.Second)
+		down := nodetest.WantState(t, f.nodes[0], parttest.Addr(1), selkie.Down)
+		newcomer := nodetest.Start(t, f.network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(0)))
+		time.Sleep(30 * time.Second)
+		got := nodetest.WantState(t, newcomer, parttest.Addr(1), selkie.Down)
+		if got.Since.Sub(down.Since).Abs() > time.Second {
+			t.Errorf("it is down since %v, want %v", got.Since, down.Since)
+		}
+	})
+}

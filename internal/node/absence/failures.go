@@ -119,7 +119,7 @@ func (c *Checker) takeFailures(failures []failure, err error) {
 			continue
 		}
 		accounts = append(accounts, f.account)
-		if !c.loop.IsKnown(at) {
+		if !c.loop.IsKnown(at) && !f.isUnconfirmed {
 			records = append(records, f.record)
 			c.loop.LogDropped(c.cfg.Tags.Adopt(f.record.Member, f.tags))
 		}
@@ -155,11 +155,11 @@ func (c *Checker) latestFailures() (all []failure) {
 		return nil
 	}
 	for u := range c.State() {
-		if u.State != swim.Down {
+		if u.State != swim.Down && u.State != swim.Suspect { // Others get a lone verdict as a suspicion.
 			continue
 		}
 		if a, ok := c.cfg.Account(u.ID.Addr()); ok && a.ID == u.ID && a.State == swim.Down {
-			all = append(all, failure{record: u, account: a})
+			all = append(all, failure{record: u, account: a, isUnconfirmed: u.State == swim.Suspect})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b failure) int { return b.account.Since.Compare(a.account.Since) })

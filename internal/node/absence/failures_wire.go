@@ -22,12 +22,16 @@ type failure struct {
 	record  swim.Update[swim.ID]
 	account departure.Account
 	tags    []byte // The item is empty if the sender lacks it, or had no room for it.
+	// isUnconfirmed says that only the sender has declared the member down, so the receiver must not
+	// store the record.
+	isUnconfirmed bool
 }
 
 // The flags of a failure.
 const (
 	flagBeganEarlier = 1 << iota
 	flagEvidence
+	flagUnconfirmed
 )
 
 func (f failure) append(b []byte, now time.Time) []byte {
@@ -37,6 +41,9 @@ func (f failure) append(b []byte, now time.Time) []byte {
 	}
 	if f.account.Evidence != nil {
 		flags |= flagEvidence
+	}
+	if f.isUnconfirmed {
+		flags |= flagUnconfirmed
 	}
 	b = link.AppendID(b, f.record.ID)
 	b = binary.AppendUvarint(b, uint64(f.record.Incarnation))
@@ -91,6 +98,7 @@ func (r *reader) failure(now time.Time) (f failure) {
 	age := time.Duration(r.number(uint64(loop.Century.Milliseconds()))) * time.Millisecond
 	flags := r.number(math.MaxUint64)
 	f.account = departure.Account{ID: f.record.ID, State: swim.Down, Since: now.Add(-age), BeganEarlier: flags&flagBeganEarlier != 0}
+	f.isUnconfirmed = flags&flagUnconfirmed != 0
 	if flags&flagEvidence != 0 {
 		e := &departure.Evidence{Gossiped: true}
 		e.Proof = swim.Proof(r.number(uint64(swim.ProofRefused)))

@@ -112,11 +112,12 @@ func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember f
 		default:
 			named = append(named, k.text(ours))
 			r.senders = append(r.senders, k.from)
-			if k.why >= identity.MismatchOf(tcplink.Unknown) {
+			switch {
+			case k.why >= identity.MismatchOf(tcplink.Unknown):
 				kind = concern.OtherTransport
-			} else if k.why == identity.TooOld {
+			case k.why == identity.TooOld:
 				kind = concern.TooOld
-			} else if k.why == identity.OtherUser {
+			case k.why == identity.OtherUser:
 				kind = concern.OtherUser
 			}
 		}
