@@ -59,7 +59,7 @@ func (a *addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 // member either. The members alone do not tell, because a leader whose gossip is cut off takes
 // healthy servers for down.
 func isDead(node *selkie.Node, failed raft.FailedHeartbeatObservation, grace time.Duration) bool {
-	m, listed := node.MemberNamed(string(failed.PeerID)) // a server that died before this one joined is not listed
+	m, listed := node.MemberNamed(string(failed.PeerID)) // a server that died long ago may not be listed
 	return time.Since(failed.LastContact) >= grace && (!listed || !m.State.Active())
 }
 

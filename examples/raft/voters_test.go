@@ -210,8 +210,12 @@ func TestActiveMemberThatRaftCannotReachKeepsItsVote(t *testing.T) {
 func TestLeaderRemovesAServerThatDiedBeforeItJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2*time.Minute, "a", "b", "c")
-		c.kill(c.servers[2])
+		dead := c.servers[2]
+		c.kill(dead)
 		time.Sleep(time.Minute)
+		for _, s := range c.servers { // Otherwise they would tell the new server of the failure.
+			assert.Must(t, s.node.Forget(dead.node.Self().ID))
+		}
 		late := c.start("d", 4, raft.NewInmemStore())
 		time.Sleep(5 * time.Second)
 		assert.Must(t, c.servers[0].raft.LeadershipTransferToServer("d", late.transport.LocalAddr()).Error())

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/netns"
@@ -37,6 +39,7 @@ const numMembers, numShards = 6, 256
 type cluster struct {
 	t         *testing.T
 	network   *netns.Network
+	keyFile   string
 	processes [numMembers]*agenttest.Process
 	clients   [numMembers]*http.Client
 	written   [numShards]string // the latest value of each shard
@@ -48,7 +51,8 @@ func newCluster(t *testing.T, size int) *cluster {
 		t.Skip("a busy machine can fail it: set SELKIE_REAL=1")
 	}
 	t.Parallel()
-	c := &cluster{t: t, network: netns.New(t, numMembers)}
+	c := &cluster{t: t, network: netns.New(t, numMembers), keyFile: filepath.Join(t.TempDir(), "key")}
+	assert.Must(t, os.WriteFile(c.keyFile, []byte(selkie.NewKey().Reveal()), 0o600))
 	for i := range size {
 		c.start(i)
 	}
@@ -63,6 +67,7 @@ func (c *cluster) start(member int) {
 	}
 	namespace := c.network.Ports[member]
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: args, SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}}
+	cmd.Env = append(os.Environ(), "SELKIE_KEY_FILE="+c.keyFile)
 	c.processes[member] = agenttest.StartIn(c.t, fmt.Sprint("member ", member), cmd, namespace.Do)
 	c.clients[member] = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, to string) (conn net.Conn, err error) {
 		namespace.Do(func() { conn, err = new(net.Dialer).DialContext(ctx, network, to) })
