@@ -36,10 +36,11 @@ type catchUp struct {
 }
 
 // LacksFailures reports whether the node has tried for some time, in vain, to learn which members
-// went down before it started.
+// went down before it started. A node that is alone has nobody to ask, like the oldest member.
 func (c *Checker) LacksFailures() bool {
 	u := &c.catchUp
-	return !u.isDone && u.pause > 0 && c.loop.Clock().Sub(u.began) > patiencePeriods*c.period
+	hasWaited := u.pause > 0 && c.loop.Clock().Sub(u.began) > patiencePeriods*c.period
+	return !u.isDone && hasWaited && c.core.NumActive() > 0
 }
 
 // CatchUp asks an older member for the earlier failures, if that is due.

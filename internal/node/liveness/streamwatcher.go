@@ -38,6 +38,7 @@ type streamWatcher struct {
 type holdRecords interface {
 	loop.Records
 	Held() (swim.ID, bool)
+	NumActive() int
 	Reading() bool
 }
 
@@ -82,15 +83,19 @@ func (h *streamWatcher) follow() {
 	}
 }
 
-// openIfDue opens the stream that the core asks for, unless the node is busy or still reads its
-// member list. In a mass join, the next member on the ring changes many times.
+// maxUndeferred is among how many others a busy node still opens its stream at once. Only a stream
+// shows that a process was killed, and so few members cannot change the ring often.
+const maxUndeferred = 16
+
+// openIfDue opens the stream that the core asks for, unless the node still reads its member list,
+// or is busy in a large cluster. In a mass join, the next member on the ring changes many times.
 func (h *streamWatcher) openIfDue() {
 	h.due = loop.Never
 	to, isWanted := h.core.Held()
 	if !isWanted || h.ours != nil || h.opening == maxOpening || h.core.Reading() {
 		return
 	}
-	if wait := h.turn.Wait(); wait > 0 {
+	if wait := h.turn.Wait(); wait > 0 && h.core.NumActive() > maxUndeferred {
 		h.due = h.env.Clock().Add(wait)
 		return
 	}

@@ -98,7 +98,11 @@ func (r *tour) look(other *Agent) {
 	for route := range r.routes {
 		path, ok := strings.CutPrefix(route, "GET ")
 		if ok && (!strings.HasPrefix(path, "/api/") || path == "/api/v1/events" || path == "/api/v1/log") {
-			assert.Must(r.t, r.agent.Get(wildcards.Replace(path)+"?seconds=1&level=debug", nil))
+			query := "?seconds=1"
+			if path == "/api/v1/log" {
+				query = "?level=debug"
+			}
+			assert.Must(r.t, r.agent.Get(wildcards.Replace(path)+query, nil))
 			r.visited[route] = true
 		}
 	}
