@@ -285,3 +285,29 @@ func dials(n *selkie.Node, before selkie.Stats) (all, refused, dropped uint64) {
 	now := n.Stats()
 	return now.Dials - before.Dials, now.DialsRefused - before.DialsRefused, now.DialsDropped - before.DialsDropped
 }
+
+// Without a stream, a kill would look like a dead machine.
+func TestBusyMembersOfASmallClusterHoldTheirStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		network.Latency = time.Millisecond
+		var nodes []*selkie.Node
+		for i := range 2 {
+			cfg := selkie.Config{Seeds: []string{parttest.Addr(0)}}
+			var err error
+			cfg.Transport, err = network.Listen(netip.MustParseAddrPort(parttest.Addr(i)))
+			assert.Must(t, err)
+			n, err := nodetest.StartWith(t, testhook.Hooks{}, cfg)
+			assert.Must(t, err)
+			defer n.Close()
+			nodetest.Part[*peer.Client](n).Budget().NoteLateness(time.Minute)
+			nodes = append(nodes, n)
+		}
+		time.Sleep(time.Second)
+		for _, n := range nodes {
+			nodetest.OnLoop(t, n, func() {
+				assert.Equal(t, "both streams are open", nodetest.Part[*liveness.Monitor](n).HoldsStreams(), true)
+			})
+		}
+	})
+}
