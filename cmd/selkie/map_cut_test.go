@@ -180,10 +180,15 @@ func TestSurvivorOfTwoSyncsOnlyOnceTheOtherIsRemoved(t *testing.T) {
 		lines := []string{"map set m k v --sync", "map delete m k --sync", "map import m -"}
 		wantStatus := func(status int) {
 			t.Helper()
-			for route, body := range map[string]string{"maps/m": `{"key":"k","sync":true}`, "sync": "{}"} {
+			// The write comes first, because a sync succeeds while there is no write to confirm.
+			for _, call := range []struct{ route, body string }{
+				{"maps/m", `{"key":"k","sync":true}`},
+				{"sync", "{}"},
+			} {
 				w := httptest.NewRecorder()
-				c.api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://localhost/api/v1/"+route, strings.NewReader(body)))
-				assert.Equal(t, route, w.Code, status)
+				url := "http://localhost/api/v1/" + call.route
+				c.api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, url, strings.NewReader(call.body)))
+				assert.Equal(t, call.route, w.Code, status)
 			}
 		}
 		c.cutOff(1)
