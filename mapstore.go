@@ -71,6 +71,7 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, j repli
 		}
 	}
 	store.Outdated = func(*replica.Entry) { s.setAside(store, wasAway) }
+	s.storage.NoteRestored(store, writerAt)
 	s.storage.Doubt(store, writerAt)
 	s.replicated = replication.NewMaps(s.cluster, store, replication.MapsConfig{
 		Period: protocol.Period, RoundTrip: protocol.RoundTrip, Now: s.now, WrongClock: s.wrongClock,
@@ -86,7 +87,7 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, j repli
 func (s *sharedMaps) noteSeed(seed discovery.Seed) {
 	s.storage.NoteSeed(seed.Name, seed.Others, seed.IsSelf)
 	if s.wereSaved && !seed.HasHeard {
-		s.replicated.With(func(store *replica.Store) { s.storage.DoubtImplicit(store, writerAt) })
+		s.replicated.With(func(store *replica.Store) { s.storage.Doubt(store, writerAt) })
 	}
 }
 

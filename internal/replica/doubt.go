@@ -129,6 +129,13 @@ func (s *Store) DropDoubted(now time.Time) {
 		}
 	}
 	s.doubt = nil
+	s.forgetFormerCluster()
+}
+
+// forgetFormerCluster removes the history of the entries that were just dropped.
+func (s *Store) forgetFormerCluster() {
+	s.restored = nil
+	s.hasDropped = true
 	// If the cluster gets the entries from somebody else, our copy must not differ for long.
 	s.shunned.until = s.past.ran + 2*settleTime
 	s.past = past{ran: s.past.ran}
@@ -197,7 +204,9 @@ func (q *Inquiry) Handle(answer []byte) error {
 	case !q.hasBegun:
 		return q.handleHello(answer)
 	}
-	return q.handleRecords(answer)
+	var err error
+	q.places, err = weighRecords(answer, q.places, q.weigh)
+	return err
 }
 
 func (q *Inquiry) handleHello(answer []byte) error {
@@ -208,7 +217,7 @@ func (q *Inquiry) handleHello(answer []byte) error {
 	isEmpty := binary.BigEndian.Uint64(answer[historySize:]) == 0
 	q.hasBegun = true
 	q.ranBeside = theirs <= q.doubt.until
-	isAsOld := q.ranBeside && max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
+	isAsOld := q.ranBeside && beganTogether(ours, theirs)
 	q.isOver = isEmpty || (isAsOld && !q.hasMoved)
 	q.isAcquainted = q.isAcquainted || isAsOld
 	if q.isOver {
@@ -225,23 +234,26 @@ func (q *Inquiry) handleHello(answer []byte) error {
 // sameBeginning is by how much the members of one cluster usually disagree on when it began.
 const sameBeginning = 5 * time.Second
 
-func (q *Inquiry) handleRecords(answer []byte) error {
+func beganTogether(a, b uint64) bool { return max(a, b)-min(a, b) <= ticks(sameBeginning) }
+
+// weighRecords passes on the entries in the answer to a question for some places, and returns the
+// places that remain to be asked for.
+func weighRecords(answer []byte, places []uint64, weigh func(*Entry)) (rest []uint64, err error) {
 	if len(answer) < 8 {
-		return ErrMalformed
+		return nil, ErrMalformed
 	}
 	count := binary.BigEndian.Uint64(answer)
-	if count == 0 || count > uint64(len(q.places)) {
-		return ErrMalformed
+	if count == 0 || count > uint64(len(places)) {
+		return nil, ErrMalformed
 	}
-	q.places = q.places[count:]
 	for record := range Items(answer[8:]) {
 		e, err := readRecord(record)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		q.weigh(e)
+		weigh(e)
 	}
-	return nil
+	return places[count:], nil
 }
 
 // weigh notes what an entry of the other member says about its cluster.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,7 +55,8 @@ func (s *Dir) findOrigin() {
 	if s.origin == nil {
 		s.origin = &origin{Keys: state.Keys}
 	}
-	s.origin.Copy = nil // After a second change of keys, the writes since the first are doubted too.
+	// After a second change of keys, the writes since the first are doubted too.
+	s.origin.Copy = nil
 	s.origin.Members = append(s.origin.Members, state.Addr.String())
 	s.origin.Members = append(s.origin.Members, membersOf(state)...)
 	s.origin.Members = slices.Compact(slices.Sorted(slices.Values(s.origin.Members)))
@@ -80,39 +82,47 @@ func (s *Dir) hasOtherKeys(keys []string) bool {
 	return !slices.ContainsFunc(keys, func(id string) bool { return slices.Contains(ours, id) })
 }
 
-// Doubt tells the store if its entries were saved under other keys. writerOf returns the writer at
-// an address.
+// Doubt tells the store if its entries may be of another cluster: they were saved under other keys,
+// or in an implicit directory, and the seeds give a reason. It is called at the start, and again
+// for each seed. writerOf returns the writer at an address.
 func (s *Dir) Doubt(store *replica.Store, writerOf func(addr string) uint64) {
-	if s == nil || s.origin == nil {
-		return
-	}
-	if s.origin.Copy == nil {
-		s.origin.Copy = new(copyInfo(store.Origin()))
-		s.saveOrigin()
-	}
-	o := replica.Origin(*s.origin.Copy)
-	for _, addr := range s.origin.Members {
-		o.Writers = append(o.Writers, writerOf(addr))
-	}
-	s.origin = nil
-	store.Doubt(o)
-	s.trail.setDoubt(store.IsDoubted())
-	if !store.IsDoubted() {
-		s.removeOrigin()
+	switch {
+	case s == nil:
+	case s.origin != nil:
+		if s.origin.Copy == nil {
+			s.origin.Copy = new(copyInfo(store.Origin()))
+			s.saveOrigin()
+		}
+		store.Doubt(withMembers(replica.Origin(*s.origin.Copy), s.origin.Members, writerOf))
+		s.origin = nil
+		s.trail.setDoubt(store.IsDoubted())
+		if !store.IsDoubted() {
+			s.removeOrigin()
+		}
+	case s.cfg.claim != nil && s.trail.beginDoubt(store.HasMetOthers()):
+		store.Doubt(s.formerCluster(store, writerOf))
 	}
 }
 
-// DoubtImplicit tells the store if its entries were loaded from an implicit directory, and the
-// seeds may lead to another cluster. The user has not asked to keep those entries, and may not know of them.
-func (s *Dir) DoubtImplicit(store *replica.Store, writerOf func(addr string) uint64) {
-	if s.cfg.claim == nil || !s.trail.beginDoubt(store.HasMetOthers()) {
-		return
+// NoteRestored tells the store if its entries were loaded from an implicit directory. The user has
+// not asked to keep those, and may not know of them (rule K4 of replication).
+func (s *Dir) NoteRestored(store *replica.Store, writerOf func(addr string) uint64) {
+	if s != nil && s.cfg.claim != nil {
+		store.NoteRestored(s.cfg.Hooks.Now(), s.formerCluster(store, writerOf))
 	}
-	o := store.Origin()
-	for addr := range s.trail.former {
+}
+
+// formerCluster describes the loaded entries, with the seeds and members of the saved state.
+func (s *Dir) formerCluster(store *replica.Store, writerOf func(addr string) uint64) replica.Origin {
+	return withMembers(store.Origin(), slices.Collect(maps.Keys(s.trail.former)), writerOf)
+}
+
+// withMembers adds the writers at some addresses to an origin.
+func withMembers(o replica.Origin, addresses []string, writerOf func(addr string) uint64) replica.Origin {
+	for _, addr := range addresses {
 		o.Writers = append(o.Writers, writerOf(addr))
 	}
-	store.Doubt(o)
+	return o
 }
 
 // EndDoubt removes the file, once the journal has saved the removal of any entries. If that fails,

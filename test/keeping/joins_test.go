@@ -1,0 +1,202 @@
+package keeping
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+)
+
+// This file checks rule K4 of replication for running clusters that Join brings together.
+
+// pair starts a machine and the next one with their default directories. The first is the seed.
+func (w *world) pair(machine int) []*member {
+	first := w.start(machine, w.home(machine))
+	second := w.start(machine+1, w.home(machine+1), seeds(machine))
+	assert.Must(w.t, second.WaitReady(w.within(time.Minute)))
+	return []*member{first, second}
+}
+
+// stopAll stops some members after they have exchanged their writes.
+func stopAll(members []*member) {
+	time.Sleep(10 * time.Second)
+	for _, m := range members {
+		m.leave()
+	}
+	time.Sleep(10 * time.Second)
+}
+
+// inBothDirections runs a test twice, with a join that either of two members begins. The join
+// returns when the clusters have settled.
+func inBothDirections(t *testing.T, test func(t *testing.T, w *world, join func(a, b *member))) {
+	for _, isReversed := range []bool{false, true} {
+		t.Run(fmt.Sprint("reversed: ", isReversed), func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				test(t, w, func(a, b *member) {
+					if isReversed {
+						a, b = b, a
+					}
+					assert.Must(t, a.Join(w.within(time.Minute), b.Self().ID.Addr().String()))
+					time.Sleep(90 * time.Second)
+				})
+			})
+		})
+	}
+}
+
+func wantAllKept(t *testing.T, rate string, count int, members ...*member) {
+	t.Helper()
+	wantRate(t, rate, members...)
+	for _, m := range members {
+		assert.Equal(t, "the entries of "+m.Self().Name(), m.count(), count)
+		assert.Equal(t, "the problem", nodetest.ProblemOf(m.Node, selkie.ProblemSetAside), "")
+	}
+}
+
+func (m *member) add(key string) {
+	m.t.Helper()
+	assert.Must(m.t, m.Map("settings").Set(key, []byte("on")))
+}
+
+func TestARestoredExperimentOfTwoOverwritesNothingAtAJoin(t *testing.T) {
+	for name, startCluster := range map[string]func(*world) []*member{
+		"a cluster of one":   func(w *world) []*member { return w.cluster(1) },
+		"a cluster of three": func(w *world) []*member { return w.cluster(3, seeds(0)) },
+		"a cluster that had restarted": func(w *world) []*member {
+			cluster := w.pair(0)
+			cluster[0].setRate("100")
+			stopAll(cluster)
+			return w.pair(0)
+		},
+	} {
+		for _, pause := range []time.Duration{2 * time.Second, time.Hour} {
+			t.Run(fmt.Sprint(name, " after ", pause), func(t *testing.T) {
+				inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+					experiment := w.pair(5)
+					cluster := startCluster(w)
+					time.Sleep(time.Second)
+					experiment[0].setRate("1")
+					experiment[0].add("debug")
+					stopAll(experiment)
+					experiment = w.pair(5)
+					time.Sleep(pause)
+					join(experiment[0], cluster[0])
+					wantSetAside(t, experiment[0], append(cluster, experiment[1])...)
+				})
+			})
+		}
+	}
+}
+
+func TestARestoredExperimentOfOneKeepsOnlyItsNewWritesAtAJoin(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+		cluster := w.cluster(1)
+		w.experiment(5, w.home(5))
+		restored := w.start(5, w.home(5))
+		restored.add("new")
+		join(restored, cluster[0])
+		wantSetAside(t, restored, cluster...)
+		assert.Equal(t, "the entries of the cluster", cluster[0].count(), 2)
+	})
+}
+
+// A lone member that is told to join doubts its own restored entries, but not its new writes.
+func TestARestoredExperimentOverwritesNoNewWriteOfARestoredMember(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+		lone := w.start(0, w.home(0))
+		lone.add("old")
+		stopAll([]*member{lone})
+		lone = w.start(0, w.home(0))
+		lone.setRate("100")
+		time.Sleep(time.Minute)
+		experiment := w.pair(5)
+		experiment[0].setRate("1")
+		experiment[0].add("debug")
+		stopAll(experiment)
+		experiment = w.pair(5)
+		time.Sleep(time.Minute)
+		join(experiment[0], lone)
+		wantSetAside(t, experiment[0], lone, experiment[1])
+	})
+}
+
+func TestAFreshMemberGetsTheMapsOfARestartedCluster(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+		cluster := w.pair(0)
+		cluster[0].setRate("100")
+		stopAll(cluster)
+		cluster = w.pair(0)
+		fresh := w.start(5, w.home(5))
+		fresh.add("new")
+		time.Sleep(time.Minute)
+		join(fresh, cluster[0])
+		wantAllKept(t, "100", 2, append(cluster, fresh)...)
+	})
+}
+
+func TestJoinHealsTwoHalvesThatHaveRestarted(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+		left, right := w.pair(0), w.pair(2)
+		left[0].setRate("1")
+		join(left[0], right[0])
+		w.cutOff(0, 1)
+		left[0].add("left")
+		right[0].add("right")
+		right[0].setRate("100")
+		stopAll(left)
+		left = w.pair(0)
+		stopAll(right)
+		right = w.pair(2)
+		w.heal()
+		time.Sleep(time.Minute)
+		join(left[0], right[0])
+		wantAllKept(t, "100", 3, append(left, right...)...)
+	})
+}
+
+func TestTheLaterWriteWinsUnlessItWasMerelyRestored(t *testing.T) {
+	for name, restart := range map[string]func(*world, []*member) []*member{
+		"no member has restarted": func(_ *world, all []*member) []*member { return all },
+		"the members have restarted in turn": func(w *world, all []*member) []*member {
+			for i := range all {
+				stopAll(all[i : i+1])
+				all[i] = w.start(i, w.home(i), seeds(0, 1))
+				time.Sleep(time.Second)
+			}
+			return all
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+				other := w.pair(5)
+				other[0].setRate("1")
+				other[0].add("other")
+				time.Sleep(time.Minute)
+				cluster := w.pair(0)
+				cluster[0].setRate("100")
+				cluster = restart(w, cluster)
+				time.Sleep(time.Minute)
+				join(other[0], cluster[0])
+				wantAllKept(t, "100", 2, append(cluster, other...)...)
+			})
+		})
+	}
+}
+
+func TestARestartedClusterDoesNotYieldToAnOlderExperiment(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+		experiment := w.pair(5)
+		experiment[0].setRate("1")
+		stopAll(experiment)
+		cluster := w.pair(0)
+		cluster[0].setRate("100")
+		stopAll(cluster)
+		experiment, cluster = w.pair(5), w.pair(0)
+		time.Sleep(time.Minute)
+		join(experiment[0], cluster[0])
+		wantAllKept(t, "100", 1, append(cluster, experiment...)...)
+	})
+}
