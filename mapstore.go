@@ -35,6 +35,8 @@ type sharedMaps struct {
 	open    map[string]openMap
 	pruneAt int       // Unused maps are pruned when open reaches this size.
 	aside   time.Time // When an outdated copy of the maps was last set aside.
+	// asideReported is closed once that copy is saved and reported. It is nil before the first.
+	asideReported chan struct{}
 
 	// diagnose remembers how many entries were refused, and when that number last grew.
 	refused   uint64
@@ -140,7 +142,10 @@ func (s *sharedMaps) setAside(store *replica.Store, text string) {
 		return
 	}
 	records := store.Records()
+	reported := make(chan struct{})
+	s.asideReported = reported
 	s.cluster.Go(func(context.Context) {
+		defer close(reported)
 		name, err := s.storage.SetAside(records)
 		where := "its earlier copy is in " + name
 		if err != nil {
@@ -148,6 +153,20 @@ func (s *sharedMaps) setAside(store *replica.Store, text string) {
 		}
 		s.problems.Incident(time.Now(), problem.SetAside, text+"; "+where)
 	})
+}
+
+// awaitSetAside waits until any copy that is being set aside shows in the node's problems.
+func (s *sharedMaps) awaitSetAside(ctx context.Context) {
+	var reported chan struct{}
+	s.replicated.With(func(*replica.Store) { reported = s.asideReported })
+	if reported == nil {
+		return
+	}
+	select {
+	case <-reported:
+	case <-s.stopped:
+	case <-ctx.Done():
+	}
 }
 
 func (s *sharedMaps) wrongClock(of ID, ahead time.Duration) {

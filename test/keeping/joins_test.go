@@ -72,7 +72,7 @@ func TestARestoredExperimentOfTwoOverwritesNothingAtAJoin(t *testing.T) {
 			return w.pair(0)
 		},
 	} {
-		for _, pause := range []time.Duration{2 * time.Second, time.Hour} {
+		for _, pause := range []time.Duration{2 * time.Second, time.Minute} {
 			t.Run(fmt.Sprint(name, " after ", pause), func(t *testing.T) {
 				inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
 					experiment := w.pair(5)
@@ -120,6 +120,18 @@ func TestARestoredExperimentOverwritesNoNewWriteOfARestoredMember(t *testing.T) 
 		time.Sleep(time.Minute)
 		join(experiment[0], lone)
 		wantSetAside(t, experiment[0], lone, experiment[1])
+	})
+}
+
+func TestJoinReturnsAfterItHasReportedTheMapsThatWereSetAside(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.cluster(1)
+		w.experiment(5, w.home(5))
+		restored := w.start(5, w.home(5))
+		assert.Must(t, restored.Join(w.within(time.Minute), addr(0).String()))
+		if nodetest.ProblemOf(restored.Node, selkie.ProblemSetAside) == "" {
+			t.Error("the member does not report that it has set its maps aside")
+		}
 	})
 }
 
