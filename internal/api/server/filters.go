@@ -54,16 +54,20 @@ func withoutFilters(known ...string) func(http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// withServiceParameters is the check of the routes that list services. It names the filter that
-// they do have.
+// withServiceParameters is [withParameters] for the routes that list services. When it refuses a
+// filter, it names the one that they do have.
 func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
 	known := []string{"all", "watch", "key"}
-	h = withParameters(known...)(h)
 	return func(w http.ResponseWriter, r *http.Request) {
 		if err := checkFilters(r, known); err != nil {
 			refuseInvalid(w, fmt.Errorf("%w, or ask for /api/v1/services/LABEL.NAME", err))
 			return
 		}
-		h(w, r)
+		values, err := readParameters(r, known)
+		if err != nil {
+			refuseInvalid(w, err)
+			return
+		}
+		h(w, withQuery(r, values))
 	}
 }

@@ -108,11 +108,16 @@ func withParameters(known ...string) func(http.HandlerFunc) http.HandlerFunc {
 				refuseInvalid(w, err)
 				return
 			}
-			r = r.Clone(r.Context())
-			r.URL.RawQuery = values.Encode()
-			h(w, r)
+			h(w, withQuery(r, values))
 		}
 	}
+}
+
+// withQuery returns a copy of a request that has only the given query parameters.
+func withQuery(r *http.Request, values url.Values) *http.Request {
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = values.Encode()
+	return r
 }
 
 func readParameters(r *http.Request, known []string) (url.Values, error) {
