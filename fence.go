@@ -70,7 +70,8 @@ func (t serviceTokens) among(members iter.Seq[Member]) serviceTokens {
 	return kept
 }
 
-// holders returns the offers of each service's highest token.
+// holders returns the offers of each service's highest token, and the labels that members leave to
+// its holder.
 func (v *view) holders() map[string]catalog.Holding {
 	holders := make(map[string]catalog.Holding)
 	for m := range v.all() {
@@ -83,8 +84,29 @@ func (v *view) holders() map[string]catalog.Holding {
 			holding.Labels = append(holding.Labels, m.leasedLabels(name)...)
 			holders[name] = holding
 		}
+		for name, label := range m.leaseLabels() {
+			holding := holders[name]
+			holding.Yielded = append(holding.Yielded, catalog.MemberLabel{Member: m.Addr(), Label: label})
+			holders[name] = holding
+		}
 	}
 	return holders
+}
+
+// leaseLabels ranges over the [Service.LeaseLabels] of a member, each with the name of its service.
+func (m Member) leaseLabels() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		if !strings.Contains(string(m.metadata), servicetag.LeaseLabelsSuffix) { // This is much faster than decoding the tags.
+			return
+		}
+		for s := range m.Services() {
+			for label := range strings.SplitSeq(s.LeaseLabels, ",") {
+				if label != "" && !yield(s.Name, label) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // leasedLabels returns the labels of the member's instances of a service that have a token.

@@ -31,6 +31,10 @@ type Service struct {
 	// Labels are up to eight words that are separated by commas, such as "blue,v2". Each has the
 	// form of a Name. Callers select the instances with a label as LABEL.NAME.
 	Labels string
+	// LeaseLabels are those of Labels that stand for holding the service's lease, such as "rw".
+	// While another member holds the lease, their callers do not get this member's instances, even
+	// if the holder lacks these labels. The agent sets them for a former standby or holder.
+	LeaseLabels string
 }
 
 // An Endpoint is where one member offers a service.
@@ -92,7 +96,12 @@ func (s Service) check() error {
 	if err := servicetag.CheckName(s.Name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
-	if err := cmp.Or(servicetag.CheckAddr(s.Addr), servicetag.CheckLabels(s.Name, s.Labels)); err != nil {
+	err := cmp.Or(
+		servicetag.CheckAddr(s.Addr),
+		servicetag.CheckLabels(s.Name, s.Labels),
+		servicetag.CheckLabels(s.Name, s.LeaseLabels),
+	)
+	if err != nil {
 		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
 	}
 	return nil
@@ -166,6 +175,7 @@ func (m Member) Services() iter.Seq[Service] {
 			}
 			if labels != nil {
 				s.Labels = labels[servicetag.LabelsKey(name, value)]
+				s.LeaseLabels = labels[servicetag.LeaseLabelsKey(name, value)]
 			}
 			switch {
 			case !ok:

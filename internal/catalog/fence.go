@@ -11,6 +11,7 @@ type Fence struct {
 	token   uint64           // This is the highest token that the node has seen for the service.
 	holders []netip.AddrPort // These members offer that token, and their servers probably run.
 	leased  []string         // The instances with that token have these labels.
+	yielded []MemberLabel    // These labels are left to the holder, even if it lacks them.
 	asked   string           // The caller selects this label or zone. It may be empty.
 }
 
@@ -18,12 +19,20 @@ type Fence struct {
 type Holding struct {
 	Members []Member // These members offer the token, in any state.
 	Labels  []string // Their instances with the token have these labels.
+	// Yielded has the labels that members leave to the holder, even if it lacks them.
+	Yielded []MemberLabel
+}
+
+// A MemberLabel is a label of one member's instances of a service.
+type MemberLabel struct {
+	Member netip.AddrPort
+	Label  string
 }
 
 // Fence returns the fence of a service, given its highest token and the offers of that. asked is
 // the label or zone that the caller selects, or is empty.
 func (j Judgement) Fence(token uint64, holding Holding, asked string) Fence {
-	f := Fence{token: token, leased: holding.Labels, asked: asked}
+	f := Fence{token: token, leased: holding.Labels, yielded: holding.Yielded, asked: asked}
 	for _, m := range holding.Members {
 		if m.isUsable() || j.restarting[m.Addr] {
 			f.holders = append(f.holders, m.Addr)
@@ -56,11 +65,12 @@ func (f Fence) Abandoned() uint64 {
 	return f.token
 }
 
-// Spared returns those of an offer's labels that the leased instance lacks. The offer does not
-// compete with the holder for their callers. A zone is not a label of an offer, so it spares none.
-func (f Fence) Spared(labels string) []string {
+// Spared returns those of an offer's labels that the leased instance lacks, and that the offer's
+// member does not leave to the holder. The offer does not compete with the holder for their
+// callers. A zone is not a label of an offer, so it spares none.
+func (f Fence) Spared(member netip.AddrPort, labels string) []string {
 	return slices.DeleteFunc(strings.Split(labels, ","), func(label string) bool {
-		return label == "" || slices.Contains(f.leased, label)
+		return label == "" || slices.Contains(f.leased, label) || slices.Contains(f.yielded, MemberLabel{member, label})
 	})
 }
 
@@ -81,7 +91,7 @@ func (f Fence) Judge(member netip.AddrPort, token uint64, labels string) Admissi
 		return Superseded
 	case token != 0 || len(f.holders) == 0 || slices.Contains(f.holders, member):
 		return Admitted
-	case f.asked != "" && slices.Contains(f.Spared(labels), f.asked):
+	case f.asked != "" && slices.Contains(f.Spared(member, labels), f.asked):
 		return Admitted
 	}
 	return Standby

@@ -13,6 +13,9 @@ const (
 	// labelsPrefix, the name of a service, a dot and the address of an instance are the key of the
 	// tag with its labels. It sorts before the tags of instances.
 	labelsPrefix = "selkie.has-labels."
+	// LeaseLabelsSuffix follows that key in the key of the tag with the labels that belong to a
+	// lease. Releases that do not know the tag take it for the labels of no instance.
+	LeaseLabelsSuffix = ".of-lease"
 	// MaxLabels is how many labels an instance may have.
 	MaxLabels = 8
 )
@@ -49,6 +52,11 @@ func ParseLabels(key, value string) string {
 func LabelsKey(service, value string) string {
 	addr, _, _ := strings.Cut(value, " ")
 	return labelsPrefix + service + "." + addr
+}
+
+// LeaseLabelsKey is like [LabelsKey], for the labels that belong to a lease.
+func LeaseLabelsKey(service, value string) string {
+	return LabelsKey(service, value) + LeaseLabelsSuffix
 }
 
 // SplitLabelled reads the name of an instance with its labels, such as blue.v2.web.

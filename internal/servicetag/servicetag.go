@@ -100,6 +100,8 @@ type Offer struct {
 	Failure string
 	Token   uint64
 	Labels  string
+
+	LeaseLabels string
 }
 
 // Tags returns the tags for some offers, whatever their order. The first instance of each
@@ -122,6 +124,9 @@ func Tags(offers []Offer) map[string]string {
 		}
 		if o.Labels != "" {
 			tags[LabelsKey(o.Name, Format(o.Addr, ""))] = o.Labels
+		}
+		if o.LeaseLabels != "" {
+			tags[LeaseLabelsKey(o.Name, Format(o.Addr, ""))] = o.LeaseLabels
 		}
 		if o.Token == 0 && tokens[o.Name] != 0 {
 			counts[o.Name+plainMark]++

@@ -143,7 +143,7 @@ func whyLeftOut(o client.Service, fence catalog.Fence, set selkie.EndpointSet) (
 	case admission == catalog.Admitted || trouble != "":
 		return trouble, ""
 	}
-	onlyFor = strings.Join(fence.Spared(o.Labels), ",")
+	onlyFor = strings.Join(fence.Spared(o.MemberAddr, o.Labels), ",")
 	if onlyFor == "" {
 		return standby, ""
 	}

@@ -26,6 +26,7 @@ import (
 type leaseRig struct {
 	leasetest.Rig
 	name     string
+	dir      string
 	network  *mem.Network
 	node     *selkie.Node
 	services *services.Manager
@@ -53,7 +54,7 @@ func withLeaseRigs(t *testing.T, names string, with setup, test func(*testing.T,
 		network.Latency = time.Millisecond
 		var rigs []*leaseRig
 		for i, name := range names {
-			r := &leaseRig{name: string(name), network: network}
+			r := &leaseRig{name: string(name), dir: filepath.Join(dir, string(name)), network: network}
 			setName := func(c *selkie.Config) { c.Name = r.name }
 			r.node = nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), setName)
 			group := leader.Config{Voters: with.voters, TTL: cmp.Or(with.ttl, 5*time.Second)}
@@ -70,7 +71,7 @@ func withLeaseRigs(t *testing.T, names string, with setup, test func(*testing.T,
 
 func (r *leaseRig) start(t *testing.T, group leader.Config) {
 	t.Helper()
-	r.services = services.New(services.Config{RunCheck: r.Check, Log: r.Logger()})
+	r.services = services.New(services.Config{StandbyDir: r.dir, RunCheck: r.Check, Log: r.Logger()})
 	t.Cleanup(r.services.Close)
 	r.services.Attach(r.node)
 	r.leases = New(r.services, r.Logger())

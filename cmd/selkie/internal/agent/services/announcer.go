@@ -30,6 +30,8 @@ type announcer struct {
 	log *slog.Logger
 	// changed gets a value when a source has new services.
 	changed chan struct{}
+	// standbys has the labels with which instances have contended for a lease.
+	standbys *standbyFile
 
 	mu        sync.Mutex
 	node      offerer // node is nil before the node has started.
@@ -59,10 +61,11 @@ const (
 
 func newAnnouncer(drains map[string]string, log *slog.Logger) *announcer {
 	a := &announcer{
-		log:     log,
-		changed: make(chan struct{}, 1),
-		drains:  make(map[string]string),
-		marks:   make(map[markKey]int),
+		log:      log,
+		standbys: openStandbyFile("", log),
+		changed:  make(chan struct{}, 1),
+		drains:   make(map[string]string),
+		marks:    make(map[markKey]int),
 	}
 	maps.Copy(a.drains, drains)
 	return a
@@ -220,6 +223,19 @@ func (a *announcer) follow(claimed []selkie.Service) (isNew bool) {
 	return isNew
 }
 
+// ownAmong returns the configured or registered instances that a claim names, with their labels.
+func (a *announcer) ownAmong(claimed []selkie.Service) (found []selkie.Service) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	own := slices.Concat(a.sources[configured], a.sources[registered])
+	for _, c := range claimed {
+		if i := slices.IndexFunc(own, func(s selkie.Service) bool { return keyOf(s) == keyOf(c) }); i >= 0 {
+			found = append(found, own[i])
+		}
+	}
+	return found
+}
+
 // A standbyMark is a reason to announce a standby, which is otherwise left out. It gets no calls
 // either way.
 type standbyMark uint8
@@ -343,6 +359,8 @@ func (a *announcer) merged() (all []selkie.Service) {
 			s.Failure = servicetag.WaitingStandby
 		case bound != unbound || a.followers[keyOf(s)]:
 			continue
+		default:
+			s.LeaseLabels = a.standbys.leaseLabels(s)
 		}
 		s.Failure = cmp.Or(s.Failure, a.unreachable[keyOf(s)])
 		if reason, isDrained := a.drains[s.Name]; isDrained {

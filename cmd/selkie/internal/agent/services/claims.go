@@ -22,6 +22,7 @@ func (m *Manager) NoteClaim(claimed []selkie.Service) (hidesService bool) {
 	}
 	hidesService = m.announcer.follow(claimed)
 	m.set.noteClaim(claimed)
+	m.announcer.standbys.remember(m.announcer.ownAmong(claimed))
 	return hidesService
 }
 

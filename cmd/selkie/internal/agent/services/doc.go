@@ -2,9 +2,9 @@
 // checks, the instances that programs register, the services of leases, and the drains that
 // withhold any of them.
 //
-// A [Manager] owns that state, the services' tags of the node, and the files drain and drain-NAME.
-// Any goroutine may call it. Each checked instance has a goroutine, and each registered one has a
-// timer. A write of a drain's file has a goroutine too, which outlives its request if the disk
+// A [Manager] owns that state, the services' tags of the node, and the files drain, drain-NAME and
+// standbys. Any goroutine may call it. Each checked instance has a goroutine, and each registered
+// one has a timer. A write of a file has a goroutine too, which outlives its request if the disk
 // hangs. Only Close waits for the commands of the checks.
 //
 // One more goroutine watches the ports of all instances, and withholds those to which callers

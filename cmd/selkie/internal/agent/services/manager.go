@@ -19,6 +19,9 @@ type Config struct {
 	Self    netip.Addr        // Self is the IP address of this member.
 	DataDir string            // Drains are saved in this directory, unless it is empty.
 	Drains  map[string]string // Drains has the result of [ReadServiceDrains].
+	// StandbyDir has the file with the labels of the standbys, unless it is empty. The directory is
+	// created with that file.
+	StandbyDir string
 	// RunCheck runs a health check once, on the goroutine of its instance.
 	RunCheck func(healthcheck.Check, context.Context) healthcheck.Result
 	// Ports says which servers callers can connect to. If it is nil, no port is watched.
@@ -45,6 +48,7 @@ type Manager struct {
 // sees the node without them.
 func New(cfg Config) *Manager {
 	announcer := newAnnouncer(cfg.Drains, cfg.Log)
+	announcer.standbys = openStandbyFile(cfg.StandbyDir, cfg.Log)
 	set := newServiceSet(announcer, cfg.RunCheck, cfg.Log)
 	file := newDrainFile(cfg.DataDir)
 	return &Manager{

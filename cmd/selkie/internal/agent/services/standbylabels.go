@@ -26,7 +26,7 @@ func (m *Manager) withOwnLabels(claimed, before []selkie.Service) (found []selki
 		}
 		fence := insight.Of(m.node).Fence(c.Name)
 		hasHolder := len(fence.Holders()) > 0
-		if hasHolder && len(fence.Spared(own[i].Labels)) > 0 || !hasHolder && slices.Contains(before, c) {
+		if hasHolder && len(fence.Spared(m.node.Self().Addr(), own[i].Labels)) > 0 || !hasHolder && slices.Contains(before, c) {
 			found = append(found, c)
 		}
 	}

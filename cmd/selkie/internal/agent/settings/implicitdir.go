@@ -14,7 +14,8 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// This file chooses the directory in which an agent without --data-dir keeps the maps.
+// This file chooses the directory in which an agent without --data-dir keeps the maps and the
+// labels of its standbys.
 
 // ImplicitDir returns the directory for the maps of an agent without --data-dir, which need not
 // exist. The path is empty if the agent wants none, and with an error if its user has no home.

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"io/fs"
 	"log/slog"
 	"net/netip"
@@ -42,6 +43,7 @@ func TestOnlyAnAgentWithoutAChoiceHasAnImplicitDirectory(t *testing.T) {
 			c.want = filepath.Join(base, "selkie", c.want)
 		}
 		assert.Equal(t, name, dir, c.want)
+		assert.Equal(t, name+", for standbys", plan.Services(nil).StandbyDir, cmp.Or(c.want, c.env["SELKIE_DATA_DIR"]))
 	}
 }
 

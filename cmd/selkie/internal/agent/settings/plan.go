@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -91,10 +92,12 @@ func (p *Plan) Handlers() (onEvent []string, onQuery string) { return p.set.onEv
 
 // Services returns what the manager of the services needs at the start.
 func (p *Plan) Services(log *slog.Logger) services.Config {
+	implicit, _ := p.ImplicitDir() // An agent without a home runs without the directory.
 	return services.Config{
 		Self:           p.advertised.Addr(),
 		DataDir:        p.set.dataDir,
 		Drains:         p.drainedServices,
+		StandbyDir:     cmp.Or(p.set.dataDir, implicit),
 		RunCheck:       healthcheck.Check.Run,
 		Ports:          ports.Kernel{},
 		ForwardedPorts: p.forwardedPorts,
