@@ -51,8 +51,7 @@ func (p *publisher) inherit(accounts []departure.Account) {
 		m.BeganEarlier = a.BeganEarlier || age < 0
 		m.Cause = inheritedCause(a)
 		m.metadata = p.metadata.Of(a.ID)
-		d.remove(at) // Otherwise the listed time would stay.
-		d.set(m)
+		d.overwrite(m)
 	}
 	if len(d.changed) > 0 {
 		p.finish(d, before, nil, now)
@@ -68,8 +67,7 @@ func (d *draft) backdate(m Member, a departure.Account) Member {
 	}
 	m.Since = m.Since.Add(a.Since.Sub(m.Since)) // This keeps the reading of the monotonic clock.
 	m.BeganEarlier = a.BeganEarlier
-	d.remove(m.ID.Addr()) // Otherwise the listed time would stay.
-	return d.set(m)
+	return d.overwrite(m)
 }
 
 // settleOverdue applies the account of a suspect once it is down, and drops it if the suspicion

@@ -33,8 +33,7 @@ func (d *draft) markEarlier(m Member) Member {
 		return m
 	}
 	m.BeganEarlier = true
-	d.remove(m.ID.Addr()) // Otherwise the listed mark would stay.
-	return d.set(m)
+	return d.overwrite(m)
 }
 
 // apply applies a notification to the view, and returns its event.

@@ -184,18 +184,25 @@ func (d *draft) copyPage(page int) {
 // set stores m at its address, and returns the stored record. Since, BeganEarlier and Cause carry
 // over if the ID and state are unchanged.
 func (d *draft) set(m Member) Member {
+	old, isListed := d.find(m.ID.Addr())
+	isSame := isListed && old.ID == m.ID
+	if isSame && m.metadata == "" {
+		m.metadata = old.metadata
+	}
+	if isSame && old.State == m.State {
+		m.Since = old.Since
+		m.BeganEarlier = old.BeganEarlier
+		m.Cause = cmp.Or(m.Cause, old.Cause)
+	}
+	return d.overwrite(m)
+}
+
+// overwrite stores m at its address as it is, and returns it. Nothing carries over from the record
+// that was listed.
+func (d *draft) overwrite(m Member) Member {
 	p, i, found := d.search(m.ID.Addr())
 	if found {
-		old := d.pages[p][i]
-		if old.ID == m.ID && m.metadata == "" {
-			m.metadata = old.metadata
-		}
-		if old.ID == m.ID && old.State == m.State {
-			m.Since = old.Since
-			m.BeganEarlier = old.BeganEarlier
-			m.Cause = cmp.Or(m.Cause, old.Cause)
-		}
-		if old == m {
+		if d.pages[p][i] == m {
 			return m
 		}
 		d.copyPage(p)
