@@ -44,8 +44,8 @@ func (e *env[ID]) dial(r *record[ID]) {
 // A member that holds streams has better evidence, and trusts no refusal alone: a firewall can
 // begin to refuse at any time, but only a process that ends closes its streams. Rule 3.7.
 //
-// TODO: A process that is killed while it has no stream is found only as fast as a dead machine.
-// Both refusals could count for a member that is known to answer although it refuses streams.
+// So a process that is killed without a stream, as in the few round trips after its join, is found
+// only as fast as a dead machine. The driver should open the stream of [Core.Held] without delay.
 func (e *env[ID]) trustsRefusalOf(r *record[ID]) bool {
 	return !e.holdsStreams() && (r.flags&isOpen != 0 || e.limits.Datagrams && r.isVerified())
 }

@@ -55,7 +55,7 @@ func NewMonitor(cfg Config) *Monitor {
 		},
 		watcher: streamWatcher{
 			env: l.Env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
-			turn: client.Budget().NewDeferral(), due: loop.Never,
+			due:    loop.Never,
 			handle: func(with swim.ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
 		},
 	}

@@ -311,3 +311,61 @@ func TestBusyMembersOfASmallClusterHoldTheirStreams(t *testing.T) {
 		}
 	})
 }
+
+// withBusyCluster runs a test on a cluster that is too large to be exempt from pacing, and whose
+// members are busy from their start. join adds one more.
+func withBusyCluster(t *testing.T, test func(t *testing.T, nodes []*selkie.Node, join func() *selkie.Node)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		network.Latency = time.Millisecond
+		var nodes []*selkie.Node
+		join := func() *selkie.Node {
+			n := nodetest.Start(t, network, parttest.Addr(len(nodes)), nodetest.Seeds(parttest.Addr(0)))
+			nodes = append(nodes, n)
+			budget := nodetest.Part[*peer.Client](n).Budget()
+			go func() {
+				for t.Context().Err() == nil {
+					budget.NoteLateness(time.Minute)
+					select {
+					case <-time.After(time.Second):
+					case <-t.Context().Done():
+					}
+				}
+			}()
+			return n
+		}
+		for range 24 {
+			join()
+		}
+		time.Sleep(20 * time.Second)
+		test(t, nodes, join)
+	})
+}
+
+func holdsStreams(t *testing.T, n *selkie.Node) (holds bool) {
+	t.Helper()
+	nodetest.OnLoop(t, n, func() { holds = nodetest.Part[*liveness.Monitor](n).HoldsStreams() })
+	return holds
+}
+
+func TestBusyMembersOfALargeClusterHoldTheirStreams(t *testing.T) {
+	withBusyCluster(t, func(t *testing.T, nodes []*selkie.Node, _ func() *selkie.Node) {
+		for _, n := range nodes {
+			assert.Equal(t, "both streams are open", holdsStreams(t, n), true)
+		}
+	})
+}
+
+func TestKillOfABusyNewcomerIsProvenAtOnce(t *testing.T) {
+	withBusyCluster(t, func(t *testing.T, nodes []*selkie.Node, join func() *selkie.Node) {
+		newcomer := join()
+		time.Sleep(time.Second)
+		assert.Must(t, newcomer.Close())
+		time.Sleep(500 * time.Millisecond)
+		isProven := slices.ContainsFunc(nodes, func(n *selkie.Node) bool {
+			return slices.ContainsFunc(slices.Collect(n.Members()), selkie.Member.Gone)
+		})
+		assert.Equal(t, "a member knows that the process is gone", isProven, true)
+	})
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
-	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -28,9 +27,9 @@ type streamWatcher struct {
 
 	ours    *heldStream // ours is the stream to the member that the core has chosen, or nil.
 	open    []*heldStream
-	opening int           // opening counts our streams that are being dialled, even if no longer wanted.
-	turn    pace.Deferral // turn puts off our next stream while the node is busy.
-	due     swim.Instant  // due is when to try the deferred stream again.
+	opening int          // opening counts our streams that are being dialled, even if no longer wanted.
+	turn    swim.Instant // turn is the earliest time for our next stream if the node is busy.
+	due     swim.Instant // due is when to open a stream that waits for its turn.
 
 	goodbyes []<-chan struct{} // Each channel is closed when the last message of a stream is written.
 }
@@ -83,22 +82,30 @@ func (h *streamWatcher) follow() {
 	}
 }
 
-// maxUndeferred is among how many others a busy node still opens its stream at once. Only a stream
-// shows that a process was killed, and so few members cannot change the ring often.
-const maxUndeferred = 16
+const (
+	// busyPause is the least time between two new streams of a busy node. In a mass join, the next
+	// member on the ring changes many times. A single change never waits, because only a stream
+	// shows that a process was killed.
+	busyPause = 2 * time.Second
+	// maxUnpaced is among how many others a busy node makes no such pause. So few members cannot
+	// change the ring often.
+	maxUnpaced = 16
+)
 
 // openIfDue opens the stream that the core asks for, unless the node still reads its member list,
-// or is busy in a large cluster. In a mass join, the next member on the ring changes many times.
+// or is busy in a large cluster and has just opened another.
 func (h *streamWatcher) openIfDue() {
 	h.due = loop.Never
 	to, isWanted := h.core.Held()
 	if !isWanted || h.ours != nil || h.opening == maxOpening || h.core.Reading() {
 		return
 	}
-	if wait := h.turn.Wait(); wait > 0 && h.core.NumActive() > maxUndeferred {
-		h.due = h.env.Clock().Add(wait)
+	now := h.env.Clock()
+	if now < h.turn && h.core.NumActive() > maxUnpaced && !h.requests.Budget().IsCalm() {
+		h.due = h.turn
 		return
 	}
+	h.turn = now.Add(busyPause)
 	h.begin(&heldStream{self: h.core.Self().ID, peer: to, isOurs: true, isAnswered: true})
 }
 
