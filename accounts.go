@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/departure"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/wallclock"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -22,8 +23,31 @@ func (p *publisher) accountAt(at swim.Addr) (departure.Account, bool) {
 		State:        m.State,
 		Since:        wallclock.Of(m.Since),
 		BeganEarlier: m.BeganEarlier,
+		NeverMet:     m.NeverMet,
 		Evidence:     m.Cause.evidence(),
 	}, true
+}
+
+// inheritSaved takes the accounts of an earlier process, whose members the core has just restored.
+func (p *publisher) inheritSaved(accounts []departure.Account) {
+	for m := range p.core.Known() {
+		p.remembered[m.ID.Addr()] = true
+	}
+	p.inherit(accounts)
+}
+
+// inheritTold takes the accounts of another member, and decides which of those members this node
+// has never met (rule A10).
+func (p *publisher) inheritTold(accounts []departure.Account) {
+	v := p.members.view()
+	for i, a := range accounts {
+		at := a.ID.Addr()
+		listed, isListed := v.find(at)
+		isNew := !isListed && loop.IsDown(p.core, a.ID)
+		wasHeard := listed.Cause != nil && !listed.Cause.LastHeard.IsZero()
+		accounts[i].NeverMet = (isNew || a.Since.Before(p.started)) && !wasHeard && !p.remembered[at]
+	}
+	p.inherit(accounts)
 }
 
 // inherit lists members with the accounts of an earlier process or of another member. It skips an
@@ -42,13 +66,19 @@ func (p *publisher) inherit(accounts []departure.Account) {
 			continue
 		}
 		listed, _ := d.find(at)
-		if listed.ID == a.ID && listed.State == a.State && !listed.gainsFrom(a) {
-			d.backdate(listed, a)
+		isSame := listed.ID == a.ID && listed.State == a.State
+		if isSame && listed.NeverMet {
+			a.NeverMet = true
+		}
+		if isSame && !listed.gainsFrom(a) {
+			listed.NeverMet = a.NeverMet
+			d.backdate(d.overwrite(listed), a)
 			continue
 		}
 		age := now.Sub(a.Since) // The age is negative if the clock was set back.
 		m := memberOf(known, now.Add(-max(age, 0)))
 		m.BeganEarlier = a.BeganEarlier || age < 0
+		m.NeverMet = a.NeverMet
 		m.Cause = inheritedCause(a)
 		m.metadata = p.metadata.Of(a.ID)
 		d.overwrite(m)
@@ -67,6 +97,7 @@ func (d *draft) backdate(m Member, a departure.Account) Member {
 	}
 	m.Since = m.Since.Add(a.Since.Sub(m.Since)) // This keeps the reading of the monotonic clock.
 	m.BeganEarlier = a.BeganEarlier
+	m.NeverMet = a.NeverMet
 	return d.overwrite(m)
 }
 

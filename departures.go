@@ -69,11 +69,13 @@ func (p *publisher) checkGone(id ID, verb string) error {
 	return nil
 }
 
-// haveAllLeft reports whether all other members have left, apart from those that were taken off
-// the list and so cannot be removed. It reads the core, because the view lags behind a removal.
+// haveAllLeft reports whether all other members have left, apart from those that this node has
+// never met, and those that were taken off the list and so cannot be removed. It reads the core,
+// because the view lags behind a removal.
 func (p *publisher) haveAllLeft() bool {
+	v := p.members.view()
 	for m := range p.core.Known() {
-		if m.State != Left && p.forgotten[m.ID.Addr()] != m.ID {
+		if m.State != Left && p.forgotten[m.ID.Addr()] != m.ID && !v.hasNeverMet(m.ID) {
 			return false
 		}
 	}

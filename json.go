@@ -27,6 +27,7 @@ type memberJSON struct {
 	Cause       *Cause            `json:"cause,omitempty"`
 
 	BeganEarlier bool `json:"began_earlier,omitempty"`
+	NeverMet     bool `json:"never_met,omitempty"`
 }
 
 func (m Member) json() memberJSON {
@@ -42,12 +43,13 @@ func (m Member) json() memberJSON {
 		Cause:       m.Cause,
 
 		BeganEarlier: m.BeganEarlier,
+		NeverMet:     m.NeverMet,
 	}
 }
 
 // MarshalJSON returns an object with the keys name, addr, state, generation, incarnation, since, self
-// and tags, and perhaps cause and began_earlier. A member without a name has its address for
-// one.
+// and tags, and perhaps cause, began_earlier and never_met. A member without a name has its address
+// for one.
 func (m Member) MarshalJSON() ([]byte, error) { return json.Marshal(m.json()) }
 
 // UnmarshalJSON reads what MarshalJSON returns.
@@ -66,6 +68,7 @@ func (m *Member) UnmarshalJSON(text []byte) error {
 	*m = Member{
 		ID: id, Incarnation: j.Incarnation, State: j.State, Since: j.Since, Cause: j.Cause, Self: j.Self,
 		BeganEarlier: j.BeganEarlier,
+		NeverMet:     j.NeverMet,
 		metadata:     metadata.Encode(j.Name, nil, j.Tags),
 	}
 	return nil

@@ -36,6 +36,9 @@ type Member struct {
 	// BeganEarlier reports that a member may have been down or left long before Since, because
 	// neither this node nor a member that it has asked saw that happen.
 	BeganEarlier bool
+	// NeverMet reports that a member was already down when this node joined, so that the node knows
+	// it only from others. [Node.Sync] and [Node.Leave] do not count such a member as missing.
+	NeverMet bool
 	// Since is when we learnt that this identity is in this state. For a member that was down or
 	// had left before this node started, it is the time from the saved state or from another
 	// member, if those have it.

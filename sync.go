@@ -18,9 +18,9 @@ import (
 // also has that map's merge function.
 //
 // Only a node that is the whole cluster is content with its disk: it is [Node.Ready], and all other
-// members have left or were removed. A survivor, or a node that is cut off, waits for another
-// member. Without a disk, a whole cluster that has never met a member gets [ErrUnconfirmed] at
-// once.
+// members have left, were removed, or were down before it joined ([Member.NeverMet]). A survivor,
+// or a node that is cut off, waits for another member. Without a disk, a whole cluster that has
+// never met a member gets [ErrUnconfirmed] at once.
 //
 // Sync makes writes durable, not visible everywhere. Other members may still read the old value,
 // including the next holder of a lease, so a lease does not make a map consistent. Use the lease's

@@ -181,8 +181,8 @@ func (d *draft) copyPage(page int) {
 	}
 }
 
-// set stores m at its address, and returns the stored record. Since, BeganEarlier and Cause carry
-// over if the ID and state are unchanged.
+// set stores m at its address, and returns the stored record. Since, BeganEarlier, NeverMet and
+// Cause carry over if the ID and state are unchanged.
 func (d *draft) set(m Member) Member {
 	old, isListed := d.find(m.ID.Addr())
 	isSame := isListed && old.ID == m.ID
@@ -192,6 +192,7 @@ func (d *draft) set(m Member) Member {
 	if isSame && old.State == m.State {
 		m.Since = old.Since
 		m.BeganEarlier = old.BeganEarlier
+		m.NeverMet = old.NeverMet
 		m.Cause = cmp.Or(m.Cause, old.Cause)
 	}
 	return d.overwrite(m)
@@ -249,10 +250,11 @@ func (d *draft) remove(at swim.Addr) {
 	}
 }
 
-// listsOthers reports whether the view has another member that has not left.
+// listsOthers reports whether the view has another member that has not left, apart from those that
+// this node has never met.
 func (v *view) listsOthers() bool {
 	for m := range v.all() {
-		if !m.Self && m.State != Left {
+		if !m.Self && m.State != Left && !m.NeverMet {
 			return true
 		}
 	}
@@ -298,4 +300,10 @@ func (v *view) moves(former []Member) map[netip.AddrPort]Member {
 		}
 	}
 	return successors
+}
+
+// hasNeverMet reports whether the view lists an identity with [Member.NeverMet].
+func (v *view) hasNeverMet(id ID) bool {
+	m, _ := v.find(id.Addr())
+	return m.ID == id && m.NeverMet
 }

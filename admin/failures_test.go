@@ -52,3 +52,35 @@ func TestNewMemberReportsAnEarlierOutage(t *testing.T) {
 		wantInRoute(t, h, "why?member="+parttest.Addr(2), "is down, for 10 min.", "Declared down")
 	})
 }
+
+func TestCompleteListingDoesNotMissAMemberThatItNeverMet(t *testing.T) {
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		assert.Must(t, nodes[2].Close())
+		time.Sleep(100 * time.Second)
+		newcomer := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)))
+		h := admin.New(newcomer, admin.Options{Public: true})
+		time.Sleep(10 * time.Second)
+		assert.Must(t, nodes[0].Leave(t.Context()))
+		assert.Must(t, nodes[1].Leave(t.Context()))
+		time.Sleep(time.Second)
+
+		listing := serve(h, http.MethodGet, "http://localhost/api/v1/maps/m?complete=true", "")
+		assert.Equal(t, "the status", listing.Code, http.StatusOK)
+		wantInRoute(t, h, "members", `"state":"down"`, `"never_met":true`)
+	})
+}
+
+func TestAgentIsNotCutOffFromMembersThatItNeverMet(t *testing.T) {
+	nodetest.OnLAN(t, 4, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		assert.Must(t, nodes[2].Close())
+		assert.Must(t, nodes[3].Close())
+		time.Sleep(100 * time.Second)
+		newcomer := nodetest.Start(t, network, parttest.Addr(4), nodetest.Seeds(parttest.Addr(0)))
+		h := admin.New(newcomer, admin.Options{Public: true})
+		time.Sleep(10 * time.Second)
+		assert.Must(t, nodes[0].Leave(t.Context()))
+		assert.Must(t, nodes[1].Leave(t.Context()))
+		time.Sleep(5 * time.Second)
+		wantInRoute(t, h, "overview", `"health":"warning"`, "2 down")
+	})
+}

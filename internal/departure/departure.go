@@ -16,6 +16,9 @@ type Account struct {
 	Since time.Time
 	// BeganEarlier says that the member may have been in this state long before Since.
 	BeganEarlier bool
+	// NeverMet says that the node knows the member only from others, and only as down. It holds for
+	// one node, so it is saved, but not sent.
+	NeverMet bool
 	// Evidence is nil if the cause is not known.
 	Evidence *Evidence
 }

@@ -73,13 +73,24 @@ func brief(kind concern.Kind, headline string) concern.Concern {
 
 func (s *Scene) activeMembers() int { return len(s.namesIn(alive)) + len(s.namesIn(suspect)) }
 
+// countNeverMet returns how many members were already down when the agent joined. Their silence
+// does not suggest that the agent is cut off.
+func (s *Scene) countNeverMet() (count int) {
+	for _, m := range s.members {
+		if m.NeverMet && m.shownState() == down {
+			count++
+		}
+	}
+	return count
+}
+
 // memberConcern summarizes the members' states. Members that are down cause only a warning. If a
 // service or the leases depend on them, that outage is reported separately.
 func (s *Scene) memberConcern() concern.Concern {
 	downs, suspects := s.namesIn(down), s.namesIn(suspect)
 	all := len(s.members) - len(s.namesIn(left)) - len(s.namesIn(moved))
 	switch {
-	case all > 2 && len(downs)+len(suspects) == all-1:
+	case len(downs)+len(suspects) == all-1 && all-s.countNeverMet() > 2:
 		return brief(concern.NobodyReached, s.self.Name+" reaches no other member")
 	case len(downs) >= minIncident:
 		addrs := make(map[string]bool)

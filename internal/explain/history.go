@@ -43,6 +43,7 @@ type Member struct {
 	Cause       *Cause            `json:"-"`
 
 	BeganEarlier bool `json:"-"` // The member may have been down or left long before Since.
+	NeverMet     bool `json:"-"` // The member was already down when the agent joined.
 }
 
 func (m Member) active() bool { return m.State == alive || m.State == suspect }

@@ -11,6 +11,7 @@ import (
 type account struct {
 	Since        time.Time `json:"since"`
 	BeganEarlier bool      `json:"began_earlier,omitempty"`
+	NeverMet     bool      `json:"never_met,omitempty"`
 	Cause        *cause    `json:"cause,omitempty"`
 }
 
@@ -34,7 +35,12 @@ func (s *State) SetAccounts(find func(swim.Addr) (departure.Account, bool)) {
 			continue
 		}
 		if a, ok := find(saved.Addr()); ok && a.ID == saved && a.State == m.State.state() {
-			s.Members[i].Account = account{Since: a.Since, BeganEarlier: a.BeganEarlier, Cause: causeOf(a.Evidence)}
+			s.Members[i].Account = account{
+				Since:        a.Since,
+				BeganEarlier: a.BeganEarlier,
+				NeverMet:     a.NeverMet,
+				Cause:        causeOf(a.Evidence),
+			}
 		}
 	}
 }
@@ -51,6 +57,7 @@ func (s *State) Accounts() (all []departure.Account) {
 			State:        m.State.state(),
 			Since:        m.Account.Since,
 			BeganEarlier: m.Account.BeganEarlier,
+			NeverMet:     m.Account.NeverMet,
 			Evidence:     m.Account.Cause.evidence(),
 		})
 	}

@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -183,5 +184,102 @@ func TestNewcomerTakesTheTimeOfAFailureThatIsStillNews(t *testing.T) {
 		if got.Since.Sub(down.Since).Abs() > time.Second {
 			t.Errorf("it is down since %v, want %v", got.Since, down.Since)
 		}
+	})
+}
+
+// withHeir runs a test on a member that has joined after a failure, and from which all running
+// members have since taken their leave. In a pair, the failure also reaches it as late gossip.
+func withHeir(t *testing.T, test func(t *testing.T, f *fleet, heir int)) {
+	t.Helper()
+	t.Parallel()
+	for _, size := range []int{2, 4} {
+		t.Run(fmt.Sprint("of ", size), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, size, anonymous)
+				dead, heir := size-1, size
+				assert.Must(t, f.nodes[dead].Close())
+				time.Sleep(100 * time.Second)
+				f.nodes = append(f.nodes, nil)
+				f.events = append(f.events, nil)
+				f.dirs = append(f.dirs, t.TempDir())
+				f.start(heir, parttest.Addr(heir), parttest.Addr(0))
+				time.Sleep(30 * time.Second)
+				for i := range dead {
+					f.stop(0, i)
+				}
+				nodetest.WantState(t, f.nodes[heir], parttest.Addr(dead), selkie.Down)
+				test(t, f, heir)
+			})
+		})
+	}
+}
+
+// writeAndSync writes an entry, and gives Sync ten seconds.
+func writeAndSync(t *testing.T, n *selkie.Node) error {
+	t.Helper()
+	assert.Must(t, n.Map("settings").Set("colour", []byte("red")))
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	return n.Sync(ctx)
+}
+
+func TestSyncDoesNotMissAMemberThatItNeverMet(t *testing.T) {
+	withHeir(t, func(t *testing.T, f *fleet, heir int) {
+		assert.Must(t, writeAndSync(t, f.nodes[heir]))
+
+		f.stop(0, heir)
+		f.start(heir, parttest.Addr(heir))
+		time.Sleep(30 * time.Second)
+		nodetest.WantStates(t, f.nodes[heir], selkie.Down, 1)
+		assert.Equal(t, "Sync after a restart", writeAndSync(t, f.nodes[heir]), nil)
+	})
+}
+
+func TestLeaveDoesNotMissAMemberThatItNeverMet(t *testing.T) {
+	withHeir(t, func(t *testing.T, f *fleet, heir int) {
+		assert.Must(t, f.nodes[heir].Map("settings").Set("colour", []byte("red")))
+		assert.Must(t, f.nodes[heir].Leave(t.Context()))
+	})
+}
+
+func TestMemberThatHasReturnedIsMissedAfterItsNextFailure(t *testing.T) {
+	withHeir(t, func(t *testing.T, f *fleet, heir int) {
+		dead := heir - 1
+		f.start(dead, parttest.Addr(dead), parttest.Addr(heir))
+		time.Sleep(30 * time.Second)
+		assert.Must(t, f.nodes[dead].Close())
+		time.Sleep(30 * time.Second)
+		assert.WantError(t, "Sync", writeAndSync(t, f.nodes[heir]), selkie.ErrUnconfirmed)
+	})
+}
+
+// Another member tells the node of this failure too, but the saved state shows that they have met.
+func TestMemberThatFailedDuringAStopIsMissed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 3, anonymous)
+		f.stop(0, 1)
+		assert.Must(t, f.nodes[2].Close())
+		time.Sleep(100 * time.Second)
+		f.start(1, parttest.Addr(1), parttest.Addr(0))
+		time.Sleep(30 * time.Second)
+		f.stop(0, 0)
+		assert.WantError(t, "Sync", writeAndSync(t, f.nodes[1]), selkie.ErrUnconfirmed)
+	})
+}
+
+func TestNewcomerMissesTheMemberThroughWhichItJoined(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 3, anonymous)
+		f.stop(0, 1)
+		assert.Must(t, f.nodes[2].Close())
+		time.Sleep(100 * time.Second)
+		f.dirs[1] = t.TempDir()
+		f.start(1, parttest.Addr(1), parttest.Addr(0))
+		time.Sleep(30 * time.Second)
+		assert.Must(t, f.nodes[0].Close())
+		time.Sleep(30 * time.Second)
+		assert.WantError(t, "Sync", writeAndSync(t, f.nodes[1]), selkie.ErrUnconfirmed)
 	})
 }

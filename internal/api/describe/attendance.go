@@ -3,7 +3,7 @@ package describe
 import "github.com/selkie-go/selkie"
 
 // An Attendance counts the other members that a member expects to reach. It leaves out those that
-// have left, and the former addresses of those that have moved.
+// have left, those that it has never met, and the former addresses of those that have moved.
 type Attendance struct {
 	Alive, Suspect, Down int
 }
@@ -14,7 +14,7 @@ func AttendanceOf(members []selkie.Member) (a Attendance) {
 	for _, m := range members {
 		_, hasMoved := moves[m.Addr().String()]
 		switch {
-		case m.Self || hasMoved:
+		case m.Self || m.NeverMet || hasMoved:
 		case m.State == selkie.Alive:
 			a.Alive++
 		case m.State == selkie.Suspect:

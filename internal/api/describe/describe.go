@@ -103,7 +103,7 @@ func Explained(m selkie.Member) explain.Member {
 		Name: strings.Clone(escape.Name(ref.Name)), // the history must not keep the tags in memory
 		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: wallclock.Of(m.Since),
 		Generation: m.ID.Generation(), Incarnation: m.Incarnation, Cause: explainedCause(m.Cause),
-		BeganEarlier: m.BeganEarlier,
+		BeganEarlier: m.BeganEarlier, NeverMet: m.NeverMet,
 	}
 }
 

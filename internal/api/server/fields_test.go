@@ -98,7 +98,7 @@ func TestReferenceHasTheFieldsOfCauses(t *testing.T) {
 func TestReferenceHasTheFieldsOfSelf(t *testing.T) {
 	// The last sample decides the types, and has what samplesOf cannot fill.
 	samples := append(samplesOf[client.Self](), client.Self{
-		Member:            selkie.Member{Cause: new(selkie.Cause), BeganEarlier: true},
+		Member:            selkie.Member{Cause: new(selkie.Cause), BeganEarlier: true, NeverMet: true},
 		Members:           map[string]int{},
 		Problems:          []client.Problem{},
 		CertificateExpiry: time.Now(),
@@ -114,7 +114,7 @@ func TestReferenceHasTheFieldsOfEvents(t *testing.T) {
 		stream := follow(t, s, "events")
 		time.Sleep(time.Second)
 		s.events.Deliver(api.KindMessage, n.Self().ID, []byte("hello"))
-		samples := append(samplesOf[selkie.Event](), selkie.Event{Old: n.Self().ID, Member: selkie.Member{Cause: new(selkie.Cause), BeganEarlier: true}})
+		samples := append(samplesOf[selkie.Event](), selkie.Event{Old: n.Self().ID, Member: selkie.Member{Cause: new(selkie.Cause), BeganEarlier: true, NeverMet: true}})
 		for _, line := range stream.after(time.Second) {
 			if data, ok := strings.CutPrefix(line, "data: "); ok {
 				samples = append(samples, json.RawMessage(data))

@@ -101,7 +101,8 @@ type Config struct {
 	// IsAbsent reports whether a member is known only from a saved state, and is active because it
 	// may be restarting.
 	IsAbsent func(swim.ID) bool
-	// ListsOthers reports whether the node lists another member that has not left.
+	// ListsOthers reports whether the node lists another member that has not left, apart from those
+	// that were down before it joined.
 	ListsOthers func() bool
 	// Ask sends a question, and later calls [Machine.NoteAnswer].
 	Ask func(Question)

@@ -63,6 +63,9 @@ type AdapterConfig struct {
 	Features *peer.Features
 	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
 	Refusal func() error
+	// HasNeverMet reports whether a member was already down when the node joined. Any goroutine
+	// calls it.
+	HasNeverMet func(swim.ID) bool
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
 	Handle func(from swim.ID, question []byte) ([]byte, error)
 	// Take applies relayed writes or broadcasts, and reports whether to confirm it. Any goroutine
@@ -177,6 +180,9 @@ func (c *Adapter) current() *roster {
 
 // Members implements [Cluster].
 func (c *Adapter) Members() Members { return c.current().others }
+
+// HasNeverMet implements [Cluster].
+func (c *Adapter) HasNeverMet(id swim.ID) bool { return c.cfg.HasNeverMet(id) }
 
 // Refusal implements [Cluster]. The loop may call it.
 func (c *Adapter) Refusal() error { return c.cfg.Refusal() }

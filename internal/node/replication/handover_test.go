@@ -29,6 +29,7 @@ type star struct {
 }
 
 func (s *star) Members() Members                 { return s.members }
+func (s *star) HasNeverMet(swim.ID) bool         { return false }
 func (s *star) Window() int                      { return 1 << 20 }
 func (s *star) RetryAfter(swim.ID) time.Duration { return s.delay * 3 / 2 }
 func (s *star) Tree() *tree.View                 { return nil }

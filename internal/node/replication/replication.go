@@ -25,6 +25,8 @@ import (
 type Cluster interface {
 	// Members returns the other members, including those that are down or have left.
 	Members() Members
+	// HasNeverMet reports whether a member was already down when the node joined. It does not wait.
+	HasNeverMet(swim.ID) bool
 	// Call sends a request to a member, and returns the result of that member's [Answer]. The
 	// errors come from package rpc.
 	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
@@ -83,10 +85,11 @@ func (all Members) HasActive() bool {
 	return false
 }
 
-// anyDown reports whether a member is down. It may only be out of our reach.
-func (all Members) anyDown() bool {
+// anyMissing reports whether a member that the node has met is down. It may only be out of our
+// reach.
+func (all Members) anyMissing(c Cluster) bool {
 	for _, m := range all {
-		if m.State == swim.Down {
+		if m.State == swim.Down && !c.HasNeverMet(m.ID) {
 			return true
 		}
 	}
