@@ -73,7 +73,6 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, j repli
 		}
 	}
 	store.Outdated = func(*replica.Entry) { s.setAside(store, wasAway) }
-	s.storage.NoteRestored(store, writerAt)
 	s.storage.Doubt(store, writerAt)
 	s.replicated = replication.NewMaps(s.cluster, store, replication.MapsConfig{
 		Period: protocol.Period, RoundTrip: protocol.RoundTrip, Now: s.now, WrongClock: s.wrongClock,

@@ -129,13 +129,6 @@ func (s *Store) DropDoubted(now time.Time) {
 		}
 	}
 	s.doubt = nil
-	s.forgetFormerCluster()
-}
-
-// forgetFormerCluster removes the history of the entries that were just dropped.
-func (s *Store) forgetFormerCluster() {
-	s.restored = nil
-	s.hasDropped = true
 	// If the cluster gets the entries from somebody else, our copy must not differ for long.
 	s.shunned.until = s.past.ran + 2*settleTime
 	s.past = past{ran: s.past.ran}
@@ -204,9 +197,7 @@ func (q *Inquiry) Handle(answer []byte) error {
 	case !q.hasBegun:
 		return q.handleHello(answer)
 	}
-	var err error
-	q.places, err = weighRecords(answer, q.places, q.weigh)
-	return err
+	return q.handleRecords(answer)
 }
 
 func (q *Inquiry) handleHello(answer []byte) error {
@@ -217,7 +208,7 @@ func (q *Inquiry) handleHello(answer []byte) error {
 	isEmpty := binary.BigEndian.Uint64(answer[historySize:]) == 0
 	q.hasBegun = true
 	q.ranBeside = theirs <= q.doubt.until
-	isAsOld := q.ranBeside && beganTogether(ours, theirs)
+	isAsOld := q.ranBeside && max(ours, theirs)-min(ours, theirs) <= ticks(sameBeginning)
 	q.isOver = isEmpty || (isAsOld && !q.hasMoved)
 	q.isAcquainted = q.isAcquainted || isAsOld
 	if q.isOver {
@@ -234,26 +225,23 @@ func (q *Inquiry) handleHello(answer []byte) error {
 // sameBeginning is by how much the members of one cluster usually disagree on when it began.
 const sameBeginning = 5 * time.Second
 
-func beganTogether(a, b uint64) bool { return max(a, b)-min(a, b) <= ticks(sameBeginning) }
-
-// weighRecords passes on the entries in the answer to a question for some places, and returns the
-// places that remain to be asked for.
-func weighRecords(answer []byte, places []uint64, weigh func(*Entry)) (rest []uint64, err error) {
+func (q *Inquiry) handleRecords(answer []byte) error {
 	if len(answer) < 8 {
-		return nil, ErrMalformed
+		return ErrMalformed
 	}
 	count := binary.BigEndian.Uint64(answer)
-	if count == 0 || count > uint64(len(places)) {
-		return nil, ErrMalformed
+	if count == 0 || count > uint64(len(q.places)) {
+		return ErrMalformed
 	}
+	q.places = q.places[count:]
 	for record := range Items(answer[8:]) {
 		e, err := readRecord(record)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		weigh(e)
+		q.weigh(e)
 	}
-	return places[count:], nil
+	return nil
 }
 
 // weigh notes what an entry of the other member says about its cluster.

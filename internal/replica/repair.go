@@ -241,8 +241,6 @@ func (s *Store) Answer(now time.Time, question []byte) ([]byte, error) {
 		return nil, ErrMalformed
 	}
 	switch kind, rest := question[0], question[1:]; {
-	case slices.Equal(question, checkHello()):
-		return s.answerCheck(), nil
 	case kind == askHello && len(rest) == historySize:
 		s.meet(now, readHistory(rest))
 		return appendNumbers(s.past.history.append(nil), s.tree.sum), nil

@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 )
 
-// This file checks rule K4 of replication for running clusters that Join brings together.
+// This file checks running clusters that Join brings together, after a restart from their default
+// directories.
 
 // pair starts a machine and the next one with their default directories. The first is the seed.
 func (w *world) pair(machine int) []*member {
@@ -61,68 +62,6 @@ func (m *member) add(key string) {
 	assert.Must(m.t, m.Map("settings").Set(key, []byte("on")))
 }
 
-func TestARestoredExperimentOfTwoOverwritesNothingAtAJoin(t *testing.T) {
-	for name, startCluster := range map[string]func(*world) []*member{
-		"a cluster of one":   func(w *world) []*member { return w.cluster(1) },
-		"a cluster of three": func(w *world) []*member { return w.cluster(3, seeds(0)) },
-		"a cluster that had restarted": func(w *world) []*member {
-			cluster := w.pair(0)
-			cluster[0].setRate("100")
-			stopAll(cluster)
-			return w.pair(0)
-		},
-	} {
-		for _, pause := range []time.Duration{2 * time.Second, time.Minute} {
-			t.Run(fmt.Sprint(name, " after ", pause), func(t *testing.T) {
-				inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
-					experiment := w.pair(5)
-					cluster := startCluster(w)
-					time.Sleep(time.Second)
-					experiment[0].setRate("1")
-					experiment[0].add("debug")
-					stopAll(experiment)
-					experiment = w.pair(5)
-					time.Sleep(pause)
-					join(experiment[0], cluster[0])
-					wantSetAside(t, experiment[0], append(cluster, experiment[1])...)
-				})
-			})
-		}
-	}
-}
-
-func TestARestoredExperimentOfOneKeepsOnlyItsNewWritesAtAJoin(t *testing.T) {
-	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
-		cluster := w.cluster(1)
-		w.experiment(5, w.home(5))
-		restored := w.start(5, w.home(5))
-		restored.add("new")
-		join(restored, cluster[0])
-		wantSetAside(t, restored, cluster...)
-		assert.Equal(t, "the entries of the cluster", cluster[0].count(), 2)
-	})
-}
-
-// A lone member that is told to join doubts its own restored entries, but not its new writes.
-func TestARestoredExperimentOverwritesNoNewWriteOfARestoredMember(t *testing.T) {
-	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
-		lone := w.start(0, w.home(0))
-		lone.add("old")
-		stopAll([]*member{lone})
-		lone = w.start(0, w.home(0))
-		lone.setRate("100")
-		time.Sleep(time.Minute)
-		experiment := w.pair(5)
-		experiment[0].setRate("1")
-		experiment[0].add("debug")
-		stopAll(experiment)
-		experiment = w.pair(5)
-		time.Sleep(time.Minute)
-		join(experiment[0], lone)
-		wantSetAside(t, experiment[0], lone, experiment[1])
-	})
-}
-
 func TestJoinReturnsAfterItHasReportedTheMapsThatWereSetAside(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.cluster(1)
@@ -169,7 +108,7 @@ func TestJoinHealsTwoHalvesThatHaveRestarted(t *testing.T) {
 	})
 }
 
-func TestTheLaterWriteWinsUnlessItWasMerelyRestored(t *testing.T) {
+func TestTheLaterWriteWinsAtAJoin(t *testing.T) {
 	for name, restart := range map[string]func(*world, []*member) []*member{
 		"no member has restarted": func(_ *world, all []*member) []*member { return all },
 		"the members have restarted in turn": func(w *world, all []*member) []*member {
@@ -210,5 +149,21 @@ func TestARestartedClusterDoesNotYieldToAnOlderExperiment(t *testing.T) {
 		time.Sleep(time.Minute)
 		join(experiment[0], cluster[0])
 		wantAllKept(t, "100", 1, append(cluster, experiment...)...)
+	})
+}
+
+func TestARestartedClusterKeepsItsMapsBesideARunningOneWithAnOlderValue(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, w *world, join func(a, b *member)) {
+		other := w.pair(5)
+		other[0].setRate("1")
+		time.Sleep(time.Minute)
+		cluster := w.pair(0)
+		cluster[0].setRate("100")
+		cluster[0].add("more")
+		stopAll(cluster)
+		cluster = w.pair(0)
+		time.Sleep(time.Minute)
+		join(other[0], cluster[0])
+		wantAllKept(t, "100", 2, append(cluster, other...)...)
 	})
 }

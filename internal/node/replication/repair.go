@@ -248,10 +248,6 @@ func (m *Maps) runRepair(ctx context.Context, with swim.ID, goesOn func(flags by
 	if err != nil {
 		return 0, err
 	}
-	err = m.check(ctx, with)
-	if err != nil {
-		return 0, err
-	}
 	r := m.store.NewRepair()
 	var question []byte
 	var received int

@@ -104,14 +104,6 @@ func (s *Dir) Doubt(store *replica.Store, writerOf func(addr string) uint64) {
 	}
 }
 
-// NoteRestored tells the store if its entries were loaded from an implicit directory. The user has
-// not asked to keep those, and may not know of them (rule K4 of replication).
-func (s *Dir) NoteRestored(store *replica.Store, writerOf func(addr string) uint64) {
-	if s != nil && s.cfg.claim != nil {
-		store.NoteRestored(s.cfg.Hooks.Now(), s.formerCluster(store, writerOf))
-	}
-}
-
 // formerCluster describes the loaded entries, with the seeds and members of the saved state.
 func (s *Dir) formerCluster(store *replica.Store, writerOf func(addr string) uint64) replica.Origin {
 	return withMembers(store.Origin(), slices.Collect(maps.Keys(s.trail.former)), writerOf)
