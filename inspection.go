@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/selkie-go/selkie/internal/inspect"
@@ -16,14 +17,14 @@ import (
 const maxInspections = 16
 
 // inspect answers a request of package inspect in the background. It returns false if too many are
-// running. The loop calls it.
+// running.
 func (n *Node) inspect(m delivery.Message) bool {
 	select {
 	case n.inspections <- struct{}{}:
 	default:
 		return false
 	}
-	n.loop.Go(func() {
+	n.adapter.Go(func(ctx context.Context) {
 		defer func() { <-n.inspections }()
 		about := inspect.Node{Version: Version(), Self: n.Self().ID, Ping: n.Ping, Try: n.paths.Survey, Access: n.access}
 		for _, p := range n.Problems() {
@@ -37,7 +38,7 @@ func (n *Node) inspect(m delivery.Message) bool {
 			}
 		}
 		about.SavesConnections = n.connections.areScarce(peers)
-		answer, err := about.Answer(n.loop.Context(), m.Payload)
+		answer, err := about.Answer(ctx, m.Payload)
 		if err == nil {
 			err = m.Request.Respond(answer)
 		}

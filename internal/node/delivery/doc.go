@@ -1,9 +1,11 @@
 // Package delivery carries the application's messages, requests and broadcasts. It repeats what it
 // sends until that is confirmed, hands each message of another member to the application once, and
-// keeps answers until their callers have them.
+// keeps answers until their callers have them. docs/internals/requests.md has the rules.
 //
-// The methods of a [Service] that handle input run on the loop: HandleDatagram, HandleStream,
-// HandleGossip, TakeReceipts and BeginDownload, and so do Due, Expire and Check. Any goroutine may
-// call Inbox, Lost and BroadcastReceiver. All other methods, and those of a [Request] and a
-// [Download], may wait for the loop, and run on other goroutines.
+// A message or a request is a call. The calls between this node and one other member belong to a
+// line, which has a mutex of its own, so that they need the loop only for datagrams.
+//
+// The loop calls HandleDatagram, HandleGossip, MembersChanged, FollowSelf, Upkeep and Close. Any
+// goroutine may call Inbox, Lost, Check and BroadcastReceiver. All other methods, and those of a
+// [Request], may wait for the loop, and run on other goroutines.
 package delivery

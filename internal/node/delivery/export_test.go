@@ -1,16 +1,24 @@
 package delivery
 
-// These give the tests of running nodes access to the service's memory of past messages.
+// These give the tests of running nodes access to the service's memory and its pipes.
 
 const (
 	QuickAnswerTime = quickAnswer
 	AnswerLifetime  = answerTime
+	MaxOpen         = maxOpen
+	MaxOwedBytes    = maxOwedBytes
 )
 
-func (d *Service) AnswerBytes() int { return d.history.answerBytes }
+func (d *Service) AnswerBytes() int { return int(d.debts.bytes.Load()) }
 
-func (d *Service) KeepAnswer(answer []byte) {
-	d.history.add(messageNumber{}, outcomeAnswered, answer)
+func (d *Service) DialledPipes() int { return int(d.dialledPipes.Load()) }
+
+func (d *Service) ForgetRequests() {
+	for _, l := range d.lines.list() {
+		l.mu.Lock()
+		for _, r := range l.served {
+			l.endServing(r)
+		}
+		l.mu.Unlock()
+	}
 }
-
-func (d *Service) ForgetOldestRequest() { d.history.drop(&d.history.byOutcome[outcomeWaits]) }

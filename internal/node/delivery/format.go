@@ -29,12 +29,20 @@ const maxTopicHead = 1 + maxTopicName + 1
 // MaxOverhead is the maximum number of bytes in a message body besides the payload.
 const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
-// head returns the message's kind on the wire, and its encoding up to the payload.
-func (l userMessage) head() (kind link.Kind, b []byte) {
-	kind = l.kind
+// maxHead returns the most bytes that appendHead appends for a topic.
+func maxHead(topic string) int {
+	if topic == "" {
+		return 2 * maxAge
+	}
+	return 1 + len(topic) + 1 + 2*maxAge
+}
+
+// appendHead returns the message's kind on the wire, and appends its encoding up to the payload.
+func (l *userMessage) appendHead(b []byte) (link.Kind, []byte) {
+	kind := l.kind
 	if l.topic != "" {
 		kind = link.KindTopic
-		b = append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
+		b = append(append(append(b, byte(len(l.topic))), l.topic...), byte(l.kind))
 	}
 	b = appendAge(b, l.age)
 	if l.kind == link.KindTimed {
@@ -48,12 +56,15 @@ func readUserMessage(kind link.Kind, rest []byte) (l userMessage, ok bool) {
 	l.kind = kind
 	if kind == link.KindTopic {
 		name, inner, _ := link.CutShort(rest)
-		if len(name) == 0 || len(inner) == 0 || (link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed) {
+		if len(name) == 0 || len(inner) == 0 {
 			return l, false
 		}
 		l.topic = string(name)
 		l.kind = link.Kind(inner[0])
 		rest = inner[1:]
+	}
+	if l.kind != link.KindPayload && l.kind != link.KindTimed {
+		return l, false
 	}
 	l.age, l.payload, ok = readAge(rest)
 	if ok && l.kind == link.KindTimed {
@@ -95,7 +106,7 @@ const (
 	outcomeUnwanted                 // The application does not call Receive.
 	outcomeGone                     // the receiver has another generation
 	outcomeLater                    // the receiver waits for the name and tags of the sender; try again
-	outcomeOwed                     // The caller may still lack the answer. This outcome is never sent.
+	_                               // This number is not used.
 	outcomeNoTopic
 	numOutcomes
 )
@@ -105,14 +116,9 @@ const outcomeSize = 8 + 1
 // anyRoom is how much room a stream has for an answer.
 const anyRoom = math.MaxInt
 
-// appendOutcome appends the encoding of an outcome. If there is no room for the answer, the outcome
-// only announces it.
-func appendOutcome(number uint64, result outcome, answer []byte, room int) []byte {
-	if outcomeSize+len(answer) > room {
-		result, answer = outcomeLarge, nil
-	}
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, outcomeSize+len(answer)), number)
-	return append(append(b, byte(result)), answer...)
+// appendOutcome appends the encoding of an outcome, up to its answer.
+func appendOutcome(b []byte, number uint64, result outcome) []byte {
+	return append(binary.BigEndian.AppendUint64(b, number), byte(result))
 }
 
 // readOutcome parses an outcome without its number.

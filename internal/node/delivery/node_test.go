@@ -10,7 +10,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -49,23 +48,12 @@ func TestForgottenRequestsFail(t *testing.T) {
 		received := 0
 		nodetest.Receive(b, func(selkie.Message) {
 			received++
-			_ = nodetest.Part[*loop.Loop](b).Do(func() { nodetest.Part[*delivery.Service](b).ForgetOldestRequest() })
+			nodetest.Part[*delivery.Service](b).ForgetRequests()
 		})
 		_, err := a.Request(t.Context(), b.Self().ID, nil)
 		if !nodetest.IsRefusal(err) || received != 1 {
 			t.Errorf("%v, received %d times", err, received)
 		}
-	})
-}
-
-func TestTurnDropsOldAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
-		service := nodetest.Part[*delivery.Service](n)
-		nodetest.OnLoop(t, n, func() { service.KeepAnswer([]byte("a")) })
-		time.Sleep(delivery.AnswerLifetime)
-		synctest.Wait()
-		nodetest.OnLoop(t, n, func() { assert.Equal(t, "bytes of answers", service.AnswerBytes(), 0) })
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // receiveGap is how long messages are still accepted after the last loop over [Service.Receive], as
@@ -74,14 +75,14 @@ func (w *Inbox) isMoving() bool {
 // isLate reports whether a request is past its deadline or, while requests expire in the queue, has
 // spent half of its time there. Otherwise an overloaded handler would get only requests about to
 // expire.
-func (w *Inbox) isLate(r *Request) bool {
-	if r.deadline.IsZero() {
+func (w *Inbox) isLate(r *Request, now swim.Instant) bool {
+	left, waited := r.deadline.Sub(now), now.Sub(r.arrived)
+	if r.deadline == 0 || left > waited {
 		return false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	left, waited := time.Until(r.deadline), time.Since(r.arrived)
-	if left > 0 && (left > waited || len(w.direct) == 0 || time.Since(w.lastLate) > longestLag) {
+	if left > 0 && (len(w.direct) == 0 || time.Since(w.lastLate) > longestLag) {
 		return false
 	}
 	w.lastLate = time.Now()
@@ -95,18 +96,20 @@ func (w *Inbox) isLate(r *Request) bool {
 // not so if this process was paused, or if the request came with no time left, as from a caller
 // that was paused. Such a caller states a millisecond, because zero means no deadline.
 func (r *Request) couldBeServed() bool {
-	return r.deadline.Sub(r.arrived) > time.Millisecond && !r.env.WasPausedSince(r.arrived)
+	env := r.line.env
+	return r.deadline.Sub(r.arrived) > time.Millisecond && !env.WasPausedSince(env.TimeOf(r.arrived))
 }
 
 // admit reports whether to deliver the request to the application. If not, it rejects the request.
 func (r *Request) admit() bool {
-	if r.waiting.isLate(r) {
+	d := r.line.Service
+	if r.inbox.isLate(r, d.env.Clock()) {
 		_ = r.respond(answerBusy, nil) // This fails only after Close.
 		return false
 	}
-	isWanted := !r.isAbandoned.Load()
-	if isWanted && time.Since(r.arrived) > maxDelay { // The caller was active when the request arrived.
-		_ = r.env.Do(func() { isWanted = r.from == r.core.Self().ID || loop.IsActive(r.core, r.from) })
+	isWanted := !r.hasEnded.Load()
+	if isWanted && r.version != d.lines.version.Load() { // The caller was active at that version.
+		d.env.DoIfOpen(func() { isWanted = r.from == d.core.Self().ID || loop.IsActive(d.core, r.from) })
 	}
 	if !isWanted {
 		_ = r.respond(answerRefused, []byte("it took the caller for gone"))

@@ -1,75 +1,145 @@
 package delivery
 
 import (
+	"context"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
-// A Download is a stream that carries the outcome of a request. The caller does not poll during a
-// download, but counts as waiting. A quick answer returns over the stream that brought the request.
-// Otherwise a datagram announces the answer, and the caller fetches it.
-type Download struct {
-	*Service
-	past    *pastMessage
-	began   time.Time
-	awaited *Request // The request is nil unless the stream waits for its answer.
+const (
+	// firstStreamTime is for how long the first stream of a large call may stall. The time doubles
+	// with each failure, up to lastStreamTime.
+	firstStreamTime, lastStreamTime = 10 * time.Second, time.Minute
+	// quickAnswer is how long the stream that brought a request waits for the handler's answer. A
+	// later answer is announced in a datagram, and the caller fetches it.
+	quickAnswer = 50 * time.Millisecond
+)
+
+// stream sends a copy of a call over a stream, on the caller's goroutine. It releases the mutex
+// meanwhile. After a failure, the call is repeated like any other.
+func (l *line) stream(ctx context.Context, c *call) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.endStream = cancel
+	deadline, _ := ctx.Deadline()
+	turn := l.turns.take(l.peer.Addr(), deadline)
+	if turn.granted != nil || len(l.dirty) > 0 {
+		l.unlock()
+		turn.await(ctx)
+		l.mu.Lock()
+	}
+	stage := c.stage
+	var err error
+	if ctx.Err() == nil {
+		err = l.ask(ctx, c)
+	}
+	l.turns.end(turn, err != nil)
+	c.endStream = nil
+	c.needsStream = false
+	now := l.env.Clock()
+	switch {
+	case c.isOver:
+	case ctx.Err() != nil, c.stage == fetching && stage != fetching:
+		l.repeatAt(c, now)
+	case err != nil:
+		c.streamFailures++
+		l.repeatAt(c, now.Add(c.pause))
+	default:
+		l.repeatAt(c, now.Add(c.pause))
+	}
 }
 
-// quickAnswer is how long the stream that brought a request waits for the handler's answer.
-const quickAnswer = 50 * time.Millisecond
-
-// BeginDownload returns nil unless a message is about a known request. Only the first copy of a
-// question may wait for its answer. The loop calls it.
-func (d *Service) BeginDownload(m link.Message, mayWait bool) *Download {
-	number, _, _, ok := peer.ReadRequest(m.Body)
-	p := d.history.past[messageNumber{m.From.Addr(), number}]
-	if !ok || p == nil || (m.Kind != link.KindTimed && m.Kind != link.KindAgain && m.Kind != link.KindTopic) {
+// ask sends a copy over a stream, and handles the reply. It releases the mutex meanwhile.
+func (l *line) ask(ctx context.Context, c *call) error {
+	to := l.peer
+	timeout := min(firstStreamTime<<min(c.streamFailures, 3), lastStreamTime)
+	if l.fits(c) && c.stage != fetching {
+		timeout = max(c.pause, l.client.RoundTrips().StreamTime(to))
+	}
+	f := l.copyOf(c, l.env.Clock())
+	question := link.Question{
+		Head: l.appendMessage(make([]byte, 0, MaxOverhead), f), Payload: f.rest,
+		Opening: timeout, Silence: timeout, HasData: c.stage != fetching,
+		Unconnected: func() { l.noteUnconnected(f.number) },
+	}
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	return l.client.Streams().Ask(ctx, to, question, func(m link.Message) error {
+		reply, ok := frameOfMessage(m)
+		if !ok || m.Kind != link.KindDone || len(reply.rest) == 0 {
+			return link.ErrMessage
+		}
+		l.mu.Lock()
+		defer l.unlock()
+		c.endStream = nil // The stream has done its work, and can be kept.
+		by := l.arrive(&streams)
+		reply.number = c.number
+		l.takeReply(reply, &by)
 		return nil
-	}
-	p.downloads.Add(1)
-	d.history.downloads.Add(1)
-	w := &Download{Service: d, past: p, began: time.Now()}
-	if r := p.request; mayWait && m.Kind != link.KindAgain && r != nil && r.toStream == nil {
-		r.isAwaited = true
-		r.toStream = make(chan []byte, 1)
-		w.awaited = r
-	}
-	return w
+	})
 }
 
-// AwaitAnswer returns the outcome of a request that is answered quickly, and otherwise nil.
-func (w *Download) AwaitAnswer() (outcome []byte) {
-	if w == nil || w.awaited == nil {
-		return nil
+// ServeStream answers a copy of a call that came over a stream.
+func (d *Service) ServeStream(s *link.Stream, m link.Message) error {
+	head := link.AppendMessage(make([]byte, 0, link.MaxHeader+outcomeSize), link.KindDone, m.To, m.From)
+	return d.AnswerStream(m, s.Transit(), s.IsKept(), func(outcome, answer []byte) error {
+		return s.Write(append(head, outcome...), answer)
+	})
+}
+
+// AnswerStream passes the outcome of a call to write, followed by the answer if there is one.
+// transit is how long the call took to arrive. mayWait allows waiting for a quick answer.
+func (d *Service) AnswerStream(m link.Message, transit time.Duration, mayWait bool, write func(outcome, answer []byte) error) error {
+	f, ok := frameOfMessage(m)
+	if !ok {
+		return link.ErrMessage
 	}
-	r, late := w.awaited, time.NewTimer(quickAnswer)
+	l, result, err := d.lockForMessage(m)
+	if err != nil {
+		return err
+	}
+	if l == nil {
+		return write(appendOutcome(nil, f.number, result), nil)
+	}
+	by := l.arrive(&streams)
+	by.transit = transit
+	result, r, err := l.accept(f, &by)
+	if r == nil {
+		l.unlock()
+		if err != nil {
+			return err
+		}
+		return write(appendOutcome(nil, f.number, result), nil)
+	}
+	r.downloads++
+	if r.answer == nil && r.answered == nil && f.kind != link.KindAgain && mayWait {
+		l.awaitAnswer(r)
+	}
+	result, answer := r.outcomeFor(&streams)
+	l.unlock()
+	err = write(appendOutcome(nil, f.number, result), answer)
+	l.mu.Lock()
+	defer l.unlock()
+	r.downloads--
+	r.heard = d.env.Clock()
+	l.freeAnswer(r)
+	d.debts.settled.Notify()
+	return err
+}
+
+// awaitAnswer gives a handler quickAnswer to answer. It releases the mutex meanwhile.
+func (l *line) awaitAnswer(r *Request) {
+	answered := make(chan struct{})
+	r.answered = answered
+	l.unlock()
+	late := time.NewTimer(quickAnswer)
 	defer late.Stop()
 	select {
-	case outcome = <-r.toStream:
+	case <-answered:
 	case <-late.C:
-		w.env.DoIfOpen(func() {
-			r.isAwaited = false
-			if len(r.toStream) > 0 {
-				outcome = <-r.toStream
-			}
-		})
-	case <-w.env.Context().Done():
+	case <-l.env.Context().Done():
 	}
-	return outcome
-}
-
-// End ends a download, which may be nil. After a long download, it notes that the caller still
-// wants the answer.
-func (w *Download) End() {
-	if w == nil {
-		return
-	}
-	if time.Since(w.began) > quickAnswer {
-		w.env.DoIfOpen(func() { w.history.find(w.past.messageNumber) })
-	}
-	w.past.downloads.Add(-1)
-	w.history.downloads.Add(-1)
-	w.history.settled.Notify()
+	l.mu.Lock()
+	r.answered = nil
 }

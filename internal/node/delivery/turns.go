@@ -2,9 +2,11 @@ package delivery
 
 import (
 	"container/list"
+	"context"
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -14,7 +16,7 @@ import (
 // concurrently.
 type turns struct {
 	mu      sync.Mutex
-	lines   map[swim.Addr]*line // Only members with running streams have a line.
+	lines   map[swim.Addr]*turnLine // Only members with running streams have a line.
 	running int
 }
 
@@ -27,8 +29,8 @@ const (
 	leastShare = 8
 )
 
-// A line queues the turns for streams to one member.
-type line struct {
+// A turnLine queues the turns for streams to one member.
+type turnLine struct {
 	running int
 	// These lists have the turns that wait, the oldest first. The turns in late have used up half
 	// of their time.
@@ -52,9 +54,9 @@ func (ts *turns) take(to swim.Addr, deadline time.Time) *turn {
 	l, t := ts.lines[to], &turn{to: to}
 	if l == nil {
 		if ts.lines == nil {
-			ts.lines = make(map[swim.Addr]*line)
+			ts.lines = make(map[swim.Addr]*turnLine)
 		}
-		l = &line{}
+		l = &turnLine{}
 		ts.lines[to] = l
 	}
 	if l.timely.Len() == 0 && ts.hasRoom(l) {
@@ -70,7 +72,14 @@ func (ts *turns) take(to swim.Addr, deadline time.Time) *turn {
 	return t
 }
 
-func (ts *turns) hasRoom(l *line) bool {
+// await waits until the turn is granted or the context ends.
+func (t *turn) await(ctx context.Context) {
+	if t.granted != nil {
+		_ = chans.Await(ctx, t.granted) // The caller looks at the context itself.
+	}
+}
+
+func (ts *turns) hasRoom(l *turnLine) bool {
 	return ts.running < maxRunning || l.running < max(maxRunning/len(ts.lines), leastShare)
 }
 
@@ -103,7 +112,7 @@ func (ts *turns) end(t *turn, isStreamLost bool) {
 // If the oldest always went first, each would begin just before its deadline once the line is long.
 // Its caller would give up and close the stream, and the line would never get shorter. Late turns
 // therefore wait for all others, and the newest goes first if it needs the time to open a stream.
-func (l *line) next(needsNewStream bool) *turn {
+func (l *turnLine) next(needsNewStream bool) *turn {
 	for first := l.timely.Front(); first != nil; first = l.timely.Front() {
 		t := first.Value.(*turn)
 		switch {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -28,6 +29,9 @@ type Stream struct {
 	ended   bool               // the last record was read
 	isKept  bool               // Our answers do not end the stream.
 	secrets *[]*sealed.Streams // These secrets were in use when the stream began.
+
+	isPipe   bool        // A message is valid only until the next one is read.
+	hasHeard atomic.Bool // Bytes have arrived since a pipe last looked.
 
 	watchdog  *watchdog // watchdog guards the current question, and may be nil.
 	began     time.Time // began is when the latest incoming message began.
@@ -88,6 +92,9 @@ func (s *Stream) write(head, body []byte, last bool) error {
 	}
 }
 
+// Write sends the only answer to a message, and ends the stream unless it is kept.
+func (s *Stream) Write(head, body []byte) error { return s.write(head, body, !s.isKept) }
+
 // WriteAll sends some messages, and ends the stream unless it is kept.
 func (s *Stream) WriteAll(messages []Message) error {
 	for i, m := range messages {
@@ -125,7 +132,12 @@ func (s *Stream) read(most int) (Message, error) {
 		}
 	}
 	m, ok := ReadMessage(s.unread[4 : 4+length])
-	if s.unread = s.unread[4+length:]; len(s.unread) == 0 {
+	switch {
+	case int64(len(s.unread)) > 4+length:
+		s.unread = s.unread[4+length:]
+	case s.isPipe && cap(s.unread) <= 2*writeSize:
+		s.unread = s.unread[:0]
+	default:
 		s.unread = nil // The buffer now belongs to the message.
 	}
 	if !ok {
@@ -184,6 +196,7 @@ func (r *watchedReader) Read(b []byte) (int, error) {
 	size, err := r.conn.Read(b)
 	if size > 0 {
 		r.watchdog.feed()
+		r.hasHeard.Store(true)
 	}
 	return size, err
 }

@@ -129,6 +129,8 @@ type Question struct {
 	// HasData says that the question carries application data, so that a stall may point to a
 	// firewall.
 	HasData bool
+	// Unconnected, if set, is called when no connection opens, or none has opened within a second.
+	Unconnected func()
 
 	watchdog *watchdog
 	unopened *time.Timer // unopened reports the stream as slow unless it opens in time.
@@ -183,9 +185,15 @@ func (s *Streams) AskOnce(ctx context.Context, to swim.ID, question Question, ha
 func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Question, handle func(Message) error) error {
 	var isConnected atomic.Bool
 	if !isPacket(question.Head) { // Probes are not reported, because they fail whenever a member is down.
-		hasData := question.HasData
-		// A busy member still accepts connections at once, and only its greeting is late.
-		report := func() { s.report(to, hasData, !isConnected.Load()) }
+		hasData, unconnected := question.HasData, question.Unconnected
+		report := func() {
+			// A busy member still accepts connections at once, and only its greeting is late.
+			isStuck := !isConnected.Load()
+			s.report(to, hasData, isStuck)
+			if isStuck && unconnected != nil {
+				unconnected()
+			}
+		}
 		question.unopened = time.AfterFunc(slowOpening, report)
 		defer func() {
 			if question.unopened.Stop() && ctx.Err() == nil {

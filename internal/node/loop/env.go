@@ -92,6 +92,9 @@ const ClockStart = swim.Instant(time.Second)
 // Clock returns the current time on the monotonic clock that the protocol core uses.
 func (e *Env) Clock() swim.Instant { return ClockStart.Add(time.Since(e.started)) }
 
+// TimeOf returns the time at which the clock shows an instant.
+func (e *Env) TimeOf(at swim.Instant) time.Time { return e.started.Add(at.Sub(ClockStart)) }
+
 // Do runs f on the loop, and returns when its effects can be seen.
 func (e *Env) Do(f func()) error { return e.do(f, false) }
 

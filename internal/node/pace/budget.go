@@ -114,7 +114,7 @@ func (b *Budget) NextBurst(member swim.ID, count int, took time.Duration) int {
 	if b.window.isCautious(time.Now()) {
 		allowed /= 2
 	}
-	return int(time.Duration(count) * allowed / max(took-b.trips.base(member), allowed/8))
+	return int(time.Duration(count) * allowed / max(took-b.trips.Base(member), allowed/8))
 }
 
 // HasBacklog reports whether bulk data waits for room in the node's window.
@@ -268,7 +268,7 @@ func (b *Budget) noteLate(f *Flight, now time.Time) {
 	case b.lateMember == swim.Addr{}:
 		b.lateMember = member
 	case b.lateMember != member:
-		b.window.cut(f.company, leastWindow(b.trips.base(f.what.To)), b.last, now)
+		b.window.cut(f.company, leastWindow(b.trips.Base(f.what.To)), b.last, now)
 		b.lateMember = swim.Addr{}
 	}
 }

@@ -69,7 +69,7 @@ func (f *Flight) slowStart() time.Duration {
 	if !f.what.IsStream {
 		return 0
 	}
-	return f.budget.trips.base(f.what.To) * time.Duration(bits.Len(uint(f.what.Bytes/firstSegments)))
+	return f.budget.trips.Base(f.what.To) * time.Duration(bits.Len(uint(f.what.Bytes/firstSegments)))
 }
 
 func (f *Flight) allow(d time.Duration, now time.Time) {
@@ -124,7 +124,7 @@ func (f *Flight) noteAnswer(now time.Time) {
 // Answered ends a flight because the member has confirmed its bytes.
 func (f *Flight) Answered() {
 	f.end(func(b *Budget, now time.Time) {
-		base := b.trips.base(f.what.To)
+		base := b.trips.Base(f.what.To)
 		delay := now.Sub(f.departed) - base
 		f.noteAnswer(now)
 		switch {

@@ -24,7 +24,6 @@ type Repeats struct {
 type account struct {
 	debt     float64   // debt is measured in repeats.
 	repeated time.Time // repeated is when the latest repeat was allowed.
-	heard    time.Time // heard is when the member last answered in a datagram.
 }
 
 const (
@@ -64,22 +63,11 @@ func (r *Repeats) Answered(from swim.ID, took time.Duration, byStream bool) {
 		return
 	}
 	worth := lateWorth
-	if byStream || took <= r.trips.base(from)+r.trips.target {
+	if byStream || took <= r.trips.Base(from)+r.trips.target {
 		worth = promptWorth
 	}
 	a.debt = max(a.debt-worth, 0)
-	if !byStream {
-		a.heard = time.Now()
-	}
 	r.accounts[from.Addr()] = a
-}
-
-// AnswersDatagrams reports whether a member that has needed repeats has answered a datagram within
-// the last second.
-func (r *Repeats) AnswersDatagrams(member swim.ID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.Since(r.accounts[member.Addr()].heard) < time.Second
 }
 
 // Prune forgets the members that have needed no repeat lately. It is called now and then.

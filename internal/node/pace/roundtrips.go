@@ -224,9 +224,9 @@ func (r *RoundTrips) StreamTime(member swim.ID) time.Duration {
 	return handshakeTrips * r.RetryAfter(member)
 }
 
-// base returns the round trip to a member without queueing delay. Without a sample it errs on the
+// Base returns the round trip to a member without queueing delay. Without a sample it errs on the
 // long side.
-func (r *RoundTrips) base(member swim.ID) time.Duration {
+func (r *RoundTrips) Base(member swim.ID) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.of(member.Addr())

@@ -84,7 +84,7 @@ func TestPathThatStaysLongerBecomesTheNewBase(t *testing.T) {
 		r.Note(member(0), ms, 1)
 		for _, want := range []time.Duration{ms, ms, 300 * ms} {
 			r.Note(member(0), 300*ms, 1)
-			assert.Equal(t, "base", r.base(member(0)), want)
+			assert.Equal(t, "base", r.Base(member(0)), want)
 			time.Sleep(epochLength)
 		}
 	})
@@ -97,7 +97,7 @@ func TestEstimatesOfFormerMembersAreForgotten(t *testing.T) {
 		r.Prune(1, func(at swim.Addr) bool { return at == member(0).Addr() })
 	}
 	assert.AtMost(t, "estimates", len(r.members), 2)
-	assert.Equal(t, "the active member", r.base(member(0)), ms)
+	assert.Equal(t, "the active member", r.Base(member(0)), ms)
 }
 
 func TestRepeatedQuestionSaysNothingIfThereWasASampleMeanwhile(t *testing.T) {
@@ -124,7 +124,7 @@ func TestIdleEstimatesOfNearbyMembersShrinkAndGiveTheSameAnswers(t *testing.T) {
 		assert.Equal(t, "a distant member", r.RetryAfter(member(0)), 375*ms)
 		assert.Equal(t, "a nearby member", r.RetryAfter(member(1)), roundTrip/8)
 		r.Note(member(1), time.Second, 1)
-		assert.Equal(t, "its base during congestion", r.base(member(1)), ms)
+		assert.Equal(t, "its base during congestion", r.Base(member(1)), ms)
 		r.Prune(1, func(swim.Addr) bool { return false })
 		assert.Equal(t, "estimates of former members", len(r.members)+len(r.resting), 0)
 	})
@@ -140,10 +140,10 @@ func TestLongerRouteOfOursAlsoCountsForMembersWithoutANewSample(t *testing.T) {
 			time.Sleep(time.Second)
 			r.Note(member(1), 300*ms, 1)
 		}
-		assert.Equal(t, "the base", r.base(member(0)), 300*ms)
+		assert.Equal(t, "the base", r.Base(member(0)), 300*ms)
 		assert.Equal(t, "the time until a repeat", r.RetryAfter(member(0)), 375*ms)
 
 		r.Note(member(2), 40*ms, 1)
-		assert.Equal(t, "the base once any member has been quick", r.base(member(0)), 40*ms)
+		assert.Equal(t, "the base once any member has been quick", r.Base(member(0)), 40*ms)
 	})
 }

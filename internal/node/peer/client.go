@@ -44,7 +44,8 @@ type Client struct {
 	pending   *pending
 	refused   refusedAddresses // Features decides which addresses are in it.
 	buffer    []byte           // memory of send
-	onlyTCP   bool             // datagrams travel over connections
+	roundTrip time.Duration
+	onlyTCP   bool // datagrams travel over connections
 }
 
 // A Config configures a client.
@@ -65,7 +66,7 @@ func NewClient(cfg Config) *Client {
 		budget.OverConnections()
 	}
 	return &Client{
-		trips: trips, budget: budget, repeats: pace.NewRepeats(trips),
+		roundTrip: roundTrip, trips: trips, budget: budget, repeats: pace.NewRepeats(trips),
 		loop: l, core: l.Core(), wire: l.Wire(), receive: l.Receive,
 		datagrams: cfg.Datagrams, streams: cfg.Streams, onlyTCP: cfg.OnlyTCP, pending: newPending(),
 	}
@@ -84,6 +85,9 @@ func (r *Client) Datagrams() *link.Datagrams { return r.datagrams }
 
 // Streams returns the node's streams, or nil if its transport has none.
 func (r *Client) Streams() *link.Streams { return r.streams }
+
+// RoundTrip returns the round trip of the protocol's configuration.
+func (r *Client) RoundTrip() time.Duration { return r.roundTrip }
 
 // RoundTrips returns the node's estimates of how long members take to answer.
 func (r *Client) RoundTrips() *pace.RoundTrips { return r.trips }

@@ -21,8 +21,10 @@ const (
 	// requiredFeatures are the features without which a member is refused. Members of release 0.11
 	// test each of these bits before they use it.
 	requiredFeatures FeatureSet = 1<<14 - 1
+	// Batches says that the member takes messages and requests in batches, see package delivery.
+	Batches FeatureSet = 1 << 14
 	// OurFeatures are the features of this release.
-	OurFeatures = requiredFeatures
+	OurFeatures = requiredFeatures | Batches
 )
 
 func (s FeatureSet) isTooOld() bool { return s&requiredFeatures != requiredFeatures }
@@ -72,6 +74,12 @@ func (f *Features) Greet(ctx context.Context, id swim.ID) error {
 	}
 	f.refused.remove(id.Addr())
 	return nil
+}
+
+// Has reports whether a member has a feature. A member is asked once.
+func (f *Features) Has(ctx context.Context, id swim.ID, feature FeatureSet) (bool, error) {
+	theirs, err := f.table.of(ctx, id)
+	return theirs&feature == feature, err
 }
 
 // Refuses reports whether to drop what a sender has sent, because the process at its address was

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -229,19 +228,6 @@ func (c *Adapter) stream(ctx context.Context, to swim.ID, call rpc.StreamCall) (
 		return nil
 	})
 	return result, err
-}
-
-func (c *Adapter) relays(target swim.ID) (preferred, random swim.ID) {
-	c.loop.DoIfOpen(func() {
-		if id, ok := c.loop.Core().PreferredRelay(); ok && id != target {
-			preferred = id
-		}
-	})
-	others := slices.DeleteFunc(c.Members().Active(), func(id swim.ID) bool { return id == target || id == preferred })
-	if len(others) > 0 {
-		random = others[rand.IntN(len(others))]
-	}
-	return preferred, random
 }
 
 // HandleDatagram handles one fragment of an RPC. The loop calls it.

@@ -96,8 +96,8 @@ func (all Members) anyMissing(c Cluster) bool {
 	return false
 }
 
-// The first byte of a request selects its handler. Packages absence and readiness take the values
-// after these.
+// The first byte of a request selects its handler. Packages absence, readiness and delivery take
+// the values after these.
 const (
 	forMaps byte = iota + 1
 	forBroadcasts

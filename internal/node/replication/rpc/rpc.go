@@ -128,6 +128,13 @@ func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answer
 	return c.call(ctx, to, append([]byte{callDirect}, question...), answerSize, true)
 }
 
+// CallThrough is like Call, but tries only the way through the member via.
+func (c *Endpoint) CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error) {
+	a := attempt{to: to, body: append([]byte{callDirect}, question...), answerSize: answerSize}
+	o := c.relay(ctx, a, via)
+	return o.answer, o.err
+}
+
 func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
 	p := callClass{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
 	ways, known := c.ways(p)

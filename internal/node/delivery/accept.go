@@ -1,0 +1,176 @@
+package delivery
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// incoming is the part of a line that has the member's calls.
+type incoming struct {
+	seenMessages, seenRequests seen
+
+	served             map[uint64]*Request // The callers of these requests may still wait.
+	unansweredRequests int                 // This many of them have no answer yet.
+	owedBulk           int                 // Their answers that fit into no datagram have this many bytes.
+	unacknowledged     []*Request          // These requests have arrived lately, the oldest first.
+}
+
+// acknowledgeAfter is how long a handler may take before the caller is told that its request has
+// arrived. Without that, the caller could not tell a slow handler from a full link or a lost
+// datagram.
+const acknowledgeAfter = 5 * time.Millisecond
+
+// An arrival says how and when some frames have come.
+type arrival struct {
+	route   *route
+	now     swim.Instant
+	transit time.Duration // The frames took this long from their first byte to their last.
+}
+
+func (l *line) arrive(r *route) arrival { return arrival{route: r, now: l.env.Clock()} }
+
+// keep returns a payload for the application. Only the buffer of a stream is not used again.
+func (a *arrival) keep(payload []byte) []byte {
+	if a.route.way == byStream {
+		return slices.Clip(payload)
+	}
+	return bytes.Clone(payload)
+}
+
+// takeCall handles a copy of a call, and replies on the route that has brought it. The first copy
+// of a request gets no reply yet, because a quick answer confirms it.
+func (l *line) takeCall(f frame, by *arrival) error {
+	isKnown := l.served[f.number] != nil
+	result, r, err := l.accept(f, by)
+	switch {
+	case err != nil:
+		return err
+	case r == nil:
+		l.enqueue(by.route, step{number: f.number, result: result})
+	case isKnown:
+		l.reply(r, by.route)
+	default:
+		l.unacknowledged = append(l.unacknowledged, r)
+		l.wakeBy(by.now.Add(acknowledgeAfter))
+	}
+	return nil
+}
+
+// accept returns the outcome of a copy of a call, and hands the call to the application if it is
+// new. The request is nil unless the outcome is outcomeWaits.
+func (l *line) accept(f frame, by *arrival) (outcome, *Request, error) {
+	later := by.route
+	if later.way == byStream {
+		later = &l.datagrams
+	}
+	if r := l.served[f.number]; r != nil {
+		r.heard = by.now
+		r.route = later
+		return outcomeWaits, r, nil
+	}
+	m, history := userMessage{}, &l.seenMessages
+	if f.kind != link.KindAgain {
+		var ok bool
+		if m, ok = readUserMessage(f.kind, f.rest); !ok {
+			return outcomeForgotten, nil, link.ErrMessage
+		}
+		if m.kind == link.KindTimed {
+			history = &l.seenRequests
+		}
+	}
+	switch memory := history.recall(f.number); {
+	case memory == accepted && history == &l.seenMessages:
+		return outcomeTaken, nil, nil
+	case memory != neverAccepted, m.age > lineTime/2: // The line of an earlier copy may be gone.
+		return outcomeForgotten, nil, nil
+	case l.cfg.Self.IsLeaving() && !l.isSelf(): // Otherwise Leave would wait forever.
+		return outcomeGone, nil, nil
+	case f.kind == link.KindAgain:
+		return outcomeForgotten, nil, nil
+	}
+	result, r := l.deliver(m, f.number, by)
+	if result != outcomeTaken {
+		return result, nil, nil
+	}
+	history.add(f.number, max(maxSpans/int(l.lines.count.Load()+1), leastSpans))
+	l.noteUse(by.now)
+	if r == nil {
+		return outcomeTaken, nil, nil
+	}
+	r.route = later
+	l.beginServing(r)
+	return outcomeWaits, r, nil
+}
+
+// deliver queues a new message or request for the application.
+func (l *line) deliver(m userMessage, number uint64, by *arrival) (outcome, *Request) {
+	inbox := l.queues.find(m.topic)
+	switch {
+	case inbox == nil:
+		return outcomeNoTopic, nil
+	case len(m.payload) > l.cfg.MaxMessage:
+		return outcomeTooBig, nil
+	case m.kind == link.KindPayload:
+		return inbox.add(Message{Kind: KindDirect, From: l.peer, Payload: by.keep(m.payload)}), nil
+	case l.debts.unanswered.Load() >= maxOpen:
+		return outcomeFull, nil
+	}
+	r := &Request{
+		line: l, inbox: inbox, from: l.peer, number: number,
+		arrived: by.now, version: l.checked, heard: by.now,
+	}
+	if m.left > 0 {
+		r.deadline = max(by.now.Add(m.left-by.transit), 1)
+	}
+	delivered := Message{Kind: KindRequest, From: l.peer, Payload: by.keep(m.payload), Request: r}
+	if m.topic != "" || !inspect.IsQuestion(m.payload) {
+		return inbox.add(delivered), r
+	}
+	if !l.cfg.Inspect(delivered) {
+		return outcomeFull, nil
+	}
+	return outcomeTaken, r
+}
+
+// reply queues the outcome of a request, unless it waits in that queue already.
+func (l *line) reply(r *Request, on *route) {
+	if r.queuedOn != on && l.enqueue(on, step{number: r.number, request: r}) {
+		r.queuedOn = on
+	}
+}
+
+// acknowledge replies to the requests whose handlers are slow, and returns when to look again.
+func (l *line) acknowledge(now swim.Instant) swim.Instant {
+	for i, r := range l.unacknowledged {
+		if r.isConfirmed || r.hasEnded.Load() {
+			continue
+		}
+		if due := r.arrived.Add(acknowledgeAfter); now < due {
+			l.unacknowledged = slices.Delete(l.unacknowledged, 0, i)
+			return due
+		}
+		l.reply(r, r.route)
+	}
+	l.unacknowledged = slices.Delete(l.unacknowledged, 0, len(l.unacknowledged))
+	return loop.Never
+}
+
+// takeReceipts ends the requests that a frame lists.
+func (l *line) takeReceipts(f frame) error {
+	if len(f.rest)%numberSize != 0 {
+		return link.ErrMessage
+	}
+	l.endServing(l.served[f.number])
+	for number := range slices.Chunk(f.rest, numberSize) {
+		l.endServing(l.served[binary.BigEndian.Uint64(number)])
+	}
+	l.debts.settled.Notify()
+	return nil
+}

@@ -1,0 +1,124 @@
+package delivery_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/transport/tcp"
+)
+
+func TestFirstCallsCrossAKnownCut(t *testing.T) {
+	cuts := map[string]func(from, to int) bool{"one bridge": oneBridge, "outwards": outwards, "inwards": inwards}
+	for name, isCut := range cuts {
+		for _, l := range []load{{}, {areMessages: true}, {size: 20_000}, {answer: 20_000}} {
+			t.Run(fmt.Sprintf("%s/%+v", name, l), func(t *testing.T) {
+				t.Parallel()
+				inWorld(t, 5, func(w *world) {
+					w.cut(both, isCut)
+					time.Sleep(20 * time.Second)
+					l.rate, l.lasts, l.timeout = 50, 2*time.Second, 2*time.Second
+					r := w.runWhole(l)
+					w.t.Logf("the median is %v, and the longest time %v", r.percentile(50), r.percentile(100))
+					assert.AtMost(w.t, "the median", r.percentile(50), 10*time.Millisecond)
+				})
+			})
+		}
+	}
+}
+
+func TestCallsArriveOnceWhileACutFlaps(t *testing.T) {
+	for _, name := range []string{"udp", "tcp"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var configure []func(*selkie.Config)
+			if name == "tcp" {
+				configure = append(configure, nodetest.OverTCP(t, tcp.Config{}))
+			}
+			inWorld(t, 4, func(w *world) {
+				go func() {
+					for _, lasts := range []time.Duration{3000, 100, 400, 700, 1500} {
+						time.Sleep(time.Second)
+						w.cut(both, between)
+						time.Sleep(lasts * time.Millisecond)
+						w.cut(both, nowhere)
+					}
+				}()
+				w.runWhole(load{rate: 400, handler: 20 * time.Millisecond, lasts: 11 * time.Second, timeout: 5 * time.Second})
+			}, configure...)
+		})
+	}
+}
+
+func TestCallsLeaveTheDetourWhenTheCutEnds(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		calls := load{rate: 100, lasts: 3 * time.Second, timeout: 2 * time.Second}
+		w.cut(both, between)
+		w.runWhole(calls)
+		w.cut(both, nowhere)
+		w.runWhole(calls)
+		assert.AtMost(w.t, "packets of the third member", w.runWhole(calls).ofOthers.Packets, 30)
+	})
+}
+
+func TestCallsFindAnotherRelayWhenTheirsFails(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 4, func(w *world) {
+		calls := load{rate: 100, lasts: 3 * time.Second, timeout: 5 * time.Second}
+		for _, useless := range []int{0, 3, 0} {
+			w.cut(both, func(from, to int) bool { return between(from, to) || from+to == useless+2 && from*to == 2*useless })
+			w.runWhole(calls)
+		}
+	})
+}
+
+func TestLargeCallsTakeADetourIfOnlyTCPIsCut(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		w.cut(simnet.TCP, between)
+		w.runWhole(load{rate: 20, size: 20_000, answer: 20_000, lasts: 5 * time.Second, timeout: 5 * time.Second})
+		w.runWhole(load{rate: 20, answer: 20_000, lasts: time.Second, timeout: time.Second})
+	})
+}
+
+func TestBlockedUDPDoesNotLimitTheRate(t *testing.T) {
+	for name, isOld := range map[string]bool{"this release": false, "the last release": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inWorld(t, 3, func(w *world) {
+				if isOld {
+					w.imitateLastRelease(2)
+				}
+				w.cut(simnet.UDP, everywhere)
+				time.Sleep(20 * time.Second)
+				r := w.runWhole(load{rate: 1000, lasts: 2 * time.Second, timeout: 2 * time.Second})
+				w.t.Logf("the median is %v, and the longest time %v", r.percentile(50), r.percentile(100))
+				assert.AtMost(w.t, "the median", r.percentile(50), 5*time.Millisecond)
+				assert.AtMost(w.t, "packets of the third member", r.ofOthers.Packets, 200)
+				assert.Equal(w.t, "there is a pipe", w.service(1).DialledPipes() > 0, !isOld)
+			})
+		})
+	}
+}
+
+func TestDeadOrOverloadedMemberCausesNoFlood(t *testing.T) {
+	for name, fault := range map[string]func(*simnet.Host){
+		"dead":       (*simnet.Host).PowerOff,
+		"overloaded": func(h *simnet.Host) { h.Limit(simnet.Resources{Handling: 1500 * time.Microsecond}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inWorld(t, 6, func(w *world) {
+				fault(w.host(2))
+				r := w.run(load{rate: 1000, lasts: 3 * time.Second, timeout: time.Second})
+				assert.AtMost(w.t, "packets of other members", r.ofOthers.Packets, r.calls/4)
+				assert.AtMost(w.t, "packets of the caller", r.ofCaller.Packets, 2*r.calls)
+			})
+		})
+	}
+}

@@ -1,0 +1,165 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Relays makes calls of package rpc through a third member. Any goroutine but the loop may call it.
+type Relays interface {
+	// CallThrough returns the answer of the member to, which is asked by the member via.
+	CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error)
+	// FindRelay asks through a few members at once, and returns the first that brings an answer.
+	FindRelay(ctx context.Context, to swim.ID, question []byte) (via swim.ID, isFound bool)
+}
+
+// detours is the part of a path that leads through a third member.
+type detours struct {
+	detour *route // The detour is nil unless one has worked lately, in either direction.
+	isCut  bool   // All our calls take the detour, because no direct way is answered.
+
+	isSearching bool
+	searchDue   swim.Instant
+	searchPause time.Duration
+}
+
+const (
+	// forDetour is the first byte of a call of package rpc that carries a batch.
+	forDetour = 11
+	// detourRoom is the size of the largest frame on a detour.
+	detourRoom = rpc.MaxSize - 1024
+	// maxDetourSenders is how many batches may be on their way through a third member.
+	maxDetourSenders = 4
+	// maxSearchPause is the longest time between two searches on a short path.
+	maxSearchPause = 4 * time.Second
+)
+
+// searchDetour looks for a member that reaches the peer, unless that was tried a moment ago. A
+// search carries no calls, so that a dead member causes little work for others (rule Q9).
+func (l *line) searchDetour(now swim.Instant) {
+	if l.isSearching || now < l.searchDue {
+		return
+	}
+	l.searchPause = max(min(l.searchPause*3/2, maxSearchPause), 8*l.pause)
+	l.searchDue = now.Add(l.searchPause)
+	l.isSearching = true
+	to, timeout := l.peer, l.searchPause
+	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
+	l.cfg.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		via, isFound := l.cfg.Relays.FindRelay(ctx, to, question)
+		l.mu.Lock()
+		defer l.unlock()
+		l.isSearching = false
+		if isFound && l.peer == to {
+			l.useDetour(via)
+		}
+	})
+}
+
+// useDetour moves the calls that lack a direct way to a detour.
+func (l *line) useDetour(via swim.ID) {
+	l.setDetour(via)
+	l.searchPause = 0
+	l.searchDue = 0
+	if l.silentProbes >= cutProbes {
+		l.isCut = true
+		l.dropRoute(l.pipe)
+	}
+	if l.isCut || l.lacksStreams {
+		l.repeatAll()
+	}
+}
+
+// setDetour makes the detour lead through a member from now on.
+func (l *line) setDetour(via swim.ID) {
+	if l.detour == nil {
+		l.detour = &route{way: byDetour, room: detourRoom}
+	}
+	l.detour.via = via
+}
+
+// startDetour sends the frames that wait for a detour, unless too many batches are on their way.
+func (l *line) startDetour(r *route) {
+	if r.senders == maxDetourSenders || len(r.queue) == 0 {
+		return
+	}
+	r.senders++
+	l.cfg.Go(func(ctx context.Context) {
+		l.mu.Lock()
+		defer l.unlock()
+		for len(r.queue) > 0 {
+			l.sendAround(ctx, r)
+		}
+		r.senders--
+	})
+}
+
+// sendAround sends a batch through a third member, and handles the outcomes that come back. It
+// releases the mutex meanwhile.
+func (l *line) sendAround(ctx context.Context, r *route) {
+	question, count := l.appendBatch([]byte{forDetour}, r)
+	if count == 0 {
+		return
+	}
+	if len(r.queue) > 0 {
+		l.startDetour(r)
+	}
+	via, to := r.via, l.peer
+	l.unlock()
+	outcomes, err := l.cfg.Relays.CallThrough(ctx, via, to, question, count*outcomeFrameSize)
+	l.mu.Lock()
+	if err == nil {
+		by := l.arrive(r)
+		err = eachFrame(outcomes, func(f frame) error {
+			l.takeReply(f, &by)
+			return nil
+		})
+	}
+	if err != nil {
+		l.dropRoute(r)
+	}
+}
+
+// IsDetour reports whether a call of package rpc is for [Service.HandleDetour].
+func IsDetour(question []byte) bool { return len(question) > 0 && question[0] == forDetour }
+
+// HandleDetour handles a batch that the member via has passed on. The result has an outcome for
+// each call in it. Answers follow in batches of their own, through the same member.
+func (d *Service) HandleDetour(via swim.ID, question []byte) (outcomes []byte, err error) {
+	m, _ := link.ReadMessage(question[1:])
+	frames, ok := readBatch(m)
+	if !ok || via.Addr() == m.From.Addr() {
+		return nil, link.ErrMessage
+	}
+	l, _, err := d.lockForMessage(m)
+	if l == nil {
+		return nil, cmp.Or(err, peer.ErrNotMember)
+	}
+	defer l.unlock()
+	if len(frames) == 0 {
+		return nil, nil // The batch belongs to a search.
+	}
+	l.setDetour(via)
+	by := l.arrive(l.detour)
+	err = eachFrame(frames, func(f frame) error {
+		if !isCall(f.kind) {
+			return l.take(f, &by)
+		}
+		result, r, err := l.accept(f, &by)
+		if r != nil && r.answer != nil {
+			l.reply(r, r.route)
+		}
+		reply := frame{kind: link.KindDone, number: f.number, head: []byte{byte(result)}}
+		outcomes = reply.appendTo(outcomes)
+		return err
+	})
+	return outcomes, err
+}

@@ -1,0 +1,265 @@
+package delivery
+
+import (
+	"context"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/chans"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// path is the part of a line that knows which ways to the member work. While replies are missing it
+// sends probes, which are polls for a call that does not exist. Calls take another way only after a
+// probe has been answered on it (rule Q6).
+type path struct {
+	pause time.Duration // A reply is overdue after this time.
+
+	heard        swim.Instant // The latest reply that came directly arrived at this time.
+	isMissing    bool         // A reply was overdue, and none has come directly since.
+	silentProbes int          // This many probes have been sent since then.
+	lastProbe    uint64       // This is the number of the latest probe.
+	probed       swim.Instant // It was sent at this time.
+
+	lacksDatagrams  bool // Streams are answered, and datagrams are not.
+	lacksStreams    bool // Neither the stream of a call nor that of a probe has got through.
+	isProbingStream bool
+	streamHeard     swim.Instant // The latest reply in a stream or a pipe arrived at this time.
+
+	pipes
+	detours
+}
+
+const (
+	// After streamProbes probes without a reply, a stream is tried too.
+	streamProbes = 2
+	// After cutProbes, other members are asked whether they reach the member.
+	cutProbes = 4
+	// After hopelessProbes, the streams that are under way are given up in favour of the detour.
+	hopelessProbes = 8
+	// maxProbePause is the longest time between two probes on a short path.
+	maxProbePause = time.Second
+)
+
+func (l *line) roundTrip() time.Duration { return l.client.RoundTrip() }
+
+// fits reports whether the next copy of a call fits into a datagram.
+func (l *line) fits(c *call) bool {
+	return numberSize+len(l.introduction)+c.size() <= l.datagrams.room
+}
+
+// routeFor returns the route for the next copy of a call, or nil for a stream.
+func (l *line) routeFor(c *call) *route {
+	fits := l.fits(c) && c.stage != fetching
+	switch {
+	case l.detour != nil && c.size() <= l.detour.room && (l.isCut || !fits && l.lacksStreams):
+		return l.detour
+	case c.stage == fetching:
+		return nil
+	case c.stage == polling && c.route == l.pipe && l.pipe != nil: // The answer may be in its queue.
+		return l.pipe
+	case l.pipe != nil && c.size() <= l.pipe.room && l.prefersPipe(fits):
+		return l.pipe
+	case fits && !l.lacksDatagrams:
+		return &l.datagrams
+	}
+	return nil
+}
+
+// smallRoute returns the route for a small frame that cannot wait for a stream.
+func (l *line) smallRoute() *route {
+	switch {
+	case l.isCut:
+		return l.detour
+	case l.pipe != nil && l.prefersPipe(true):
+		return l.pipe
+	}
+	return &l.datagrams
+}
+
+// noteCall prepares the path for a new call.
+func (l *line) noteCall(now swim.Instant) {
+	if l.countCall(now) || l.pipe == nil {
+		l.pause = l.client.RoundTrips().RetryAfter(l.peer)
+	}
+	if l.isMissing || l.lacksDatagrams {
+		l.schedule(&l.probeDue, l.probed.Add(l.probePause()))
+	}
+	if l.lacksStreams {
+		l.probeStream()
+	}
+}
+
+// noteMiss starts the probes if a call lacks its reply, and the member has been silent.
+func (l *line) noteMiss(c *call) {
+	if !c.expectsReply || l.isSelf() {
+		return
+	}
+	now := l.env.Clock()
+	if c.route == l.pipe && l.pipe != nil {
+		l.checkLateness(c, now)
+	}
+	if c.route == nil || c.route.way != byDetour {
+		l.isMissing = true
+		// An overdue datagram is repeated, so it is the first probe.
+		l.schedule(&l.probeDue, max(now, l.heard, l.probed).Add(l.pause))
+	}
+}
+
+// noteWorks notes that a reply has come.
+func (l *line) noteWorks(by *arrival) {
+	way := by.route.way
+	if way == byDetour {
+		return
+	}
+	l.heard = by.now
+	l.isMissing = false
+	l.silentProbes = 0
+	l.isCut = false
+	l.searchPause = 0
+	if way == byDatagram {
+		l.lacksDatagrams = false
+	} else {
+		l.lacksStreams = false
+		l.streamHeard = by.now
+	}
+}
+
+// probePause returns the time between two probes, which grows while they get no reply.
+func (l *line) probePause() time.Duration {
+	if l.isCut && l.silentProbes > hopelessProbes || !l.isMissing {
+		return max(l.pause, maxProbePause/4)
+	}
+	return max(l.pause, min(l.pause*time.Duration(l.silentProbes)/4, maxProbePause))
+}
+
+// probe tests the ways that have been silent, as long as there are calls.
+func (l *line) probe(now swim.Instant) {
+	l.checkPipe(now)
+	isInUse := len(l.calls) > 0 || now.Sub(l.used) < maxProbePause
+	if !isInUse || !l.isMissing && !l.lacksDatagrams {
+		return
+	}
+	due := l.probed.Add(l.probePause())
+	if l.isMissing {
+		due = max(due, l.heard.Add(l.pause))
+	}
+	if now < due {
+		l.schedule(&l.probeDue, due)
+		return
+	}
+	l.sendProbe(now)
+	if l.isMissing {
+		l.silentProbes++
+	}
+	if l.silentProbes >= streamProbes && l.client.HasSecondWay() {
+		l.probeStream()
+	}
+	if l.silentProbes >= cutProbes && !l.isCut {
+		l.searchDetour(now)
+	}
+	l.schedule(&l.probeDue, now.Add(l.probePause()))
+}
+
+func (l *line) sendProbe(now swim.Instant) {
+	l.lastProbe++
+	l.probed = now
+	l.enqueue(&l.datagrams, step{kind: link.KindAgain, number: l.lastProbe})
+}
+
+// takeProbeReply reports whether a reply without a call answers a recent probe, and notes it if so.
+func (l *line) takeProbeReply(number uint64, by *arrival) bool {
+	const recent = 64
+	if l.lastProbe-number >= recent {
+		return false
+	}
+	if number == l.lastProbe && by.route.way == byDatagram {
+		l.client.RoundTrips().Note(l.peer, by.now.Sub(l.probed), 1)
+		l.noteOvertaking(by.now)
+	}
+	l.noteWorks(by)
+	return true
+}
+
+// probeStream sends a probe over a stream in the background, unless one is under way.
+func (l *line) probeStream() {
+	if l.isProbingStream {
+		return
+	}
+	l.isProbingStream = true
+	to := l.peer
+	timeout := max(2*l.roundTrip(), 2*l.client.RoundTrips().StreamTime(to))
+	question := link.Question{
+		Head:    l.appendMessage(nil, frame{kind: link.KindAgain, number: l.lastProbe}),
+		Opening: timeout, Silence: timeout,
+	}
+	l.cfg.Go(func(ctx context.Context) {
+		began := l.env.Clock()
+		err := l.client.Streams().Ask(ctx, to, question, func(link.Message) error { return nil })
+		if err != nil { // A port that refuses at once is not tried more often than a silent one.
+			_ = chans.Sleep(ctx, began.Add(timeout).Sub(l.env.Clock()))
+		}
+		l.mu.Lock()
+		defer l.unlock()
+		l.isProbingStream = false
+		if l.peer == to {
+			l.takeStreamProbe(err == nil, began)
+		}
+	})
+}
+
+// takeStreamProbe compares the result of a probe over a stream with what has arrived since it
+// began. If only streams are answered, small calls take those or a pipe (rule Q7). If only
+// datagrams are, large calls need a detour.
+func (l *line) takeStreamProbe(isAnswered bool, began swim.Instant) {
+	now := l.env.Clock()
+	switch {
+	case isAnswered && l.isMissing && l.heard < began:
+		l.noteWorks(&arrival{route: &streams, now: now})
+		l.lacksDatagrams = true
+		l.dialPipe(now)
+		l.repeatAll()
+	case isAnswered:
+		l.lacksStreams = false
+	case l.streamHeard < began && l.hasUnconnectedCall():
+		l.lacksStreams = true
+		l.searchDetour(now)
+	}
+}
+
+func (l *line) hasUnconnectedCall() bool {
+	for _, c := range l.calls {
+		if c.isUnconnected {
+			return true
+		}
+	}
+	return false
+}
+
+// noteUnconnected tests the streams, because that of a call has not connected. One lost packet can
+// cause that. It runs without the mutex.
+func (l *line) noteUnconnected(number uint64) {
+	l.mu.Lock()
+	defer l.unlock()
+	if c := l.calls[number]; c != nil {
+		c.isUnconnected = true
+		l.probeStream()
+	}
+}
+
+// givesUpStream reports whether the stream of a call should give way to the detour.
+func (l *line) givesUpStream(c *call) bool {
+	return l.silentProbes >= hopelessProbes || l.lacksStreams && (c.isUnconnected || c.copies == 0)
+}
+
+// forgetPath forgets what is known about the ways to a member that is gone.
+func (l *line) forgetPath() {
+	l.dropRoute(l.pipe)
+	l.dropRoute(l.detour)
+	l.isMissing = false
+	l.silentProbes = 0
+	l.lacksDatagrams = false
+	l.lacksStreams = false
+	l.probeDue = loop.Never
+}

@@ -1,0 +1,322 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/chans"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// pipes is the part of a path that decides whether our calls share a connection. A pipe saves
+// system calls and the way through the loop, but one lost packet holds up all its frames. So it
+// serves only members that are busy and near, and only until it stalls (rule Q8). Otherwise it
+// replaces only datagrams that get no reply.
+type pipes struct {
+	pipe   *route // This is the pipe that we have dialled, or nil.
+	isNear bool
+	bulk   int // Our open calls in the pipe that fit into no datagram have this many bytes.
+
+	counted     swim.Instant // The line has begun recentCalls calls since this time.
+	recentCalls int
+
+	dialDue   swim.Instant  // No pipe is dialled before this time.
+	restUntil swim.Instant  // Before this time, none is dialled only to save work.
+	restTime  time.Duration // The latest rest was this long.
+}
+
+// A pipe is a connection that carries the calls of the side that has dialled it, and their replies.
+type pipe struct {
+	conn   *link.Pipe
+	wake   chan struct{} // The writer is woken when frames wait, or the pipe is broken.
+	memory []byte        // The goroutine that is sending builds its batch here.
+
+	isWritersTurn bool // The writer is the sender.
+
+	unheard int // This many bytes were written since the latest batch arrived.
+	// A copy that was written at lateSince is overdue, and no later one has had a reply. A datagram
+	// that left after it was answered at overtaken. Both are 0 while the pipe keeps up.
+	lateSince, overtaken swim.Instant
+}
+
+const (
+	// A pipe is dialled when busyCalls calls begin within busyTime.
+	busyCalls = 16
+	busyTime  = 50 * time.Millisecond
+	// nearTime is the longest round trip at which a pipe is used only to save work.
+	nearTime = 5 * time.Millisecond
+	// pipeRoom is the size of the largest frame in a pipe.
+	pipeRoom = 17 << 10
+	// maxPipes is how many pipes a node dials, and how many it accepts.
+	maxPipes = 64
+	// directRoom is how many unanswered bytes a socket is taken to accept without blocking.
+	directRoom = 32 << 10
+
+	dialTime         = 10 * time.Second // A pipe must open within this time.
+	dialPause        = time.Second
+	minRest, maxRest = time.Second, time.Minute
+	// The dialler closes a pipe that has been silent for idleTime. The other side waits longer.
+	idleTime = 10 * time.Second
+)
+
+// prefersPipe reports whether a frame should take the pipe. isSmall says that it fits into a
+// datagram, in which it can pass the bulk.
+func (l *line) prefersPipe(isSmall bool) bool {
+	if isSmall && l.lacksDatagrams {
+		return true
+	}
+	return l.isNear && (!isSmall || l.bulk < batchSize)
+}
+
+// countCall dials a pipe if the line is busy or lacks datagrams. It reports whether a new count has
+// begun.
+func (l *line) countCall(now swim.Instant) bool {
+	isNew := now.Sub(l.counted) > busyTime
+	if isNew {
+		l.counted = now
+		l.recentCalls = 0
+		l.isNear = l.client.RoundTrips().Base(l.peer) <= nearTime
+	}
+	l.recentCalls++
+	if l.lacksDatagrams || l.recentCalls == busyCalls && now >= l.restUntil {
+		l.dialPipe(now)
+	}
+	return isNew
+}
+
+// dialPipe opens a pipe in the background, unless that was tried a moment ago.
+func (l *line) dialPipe(now swim.Instant) {
+	if l.pipe != nil || now < l.dialDue || l.isSelf() || l.isCut || l.client.Streams() == nil {
+		return
+	}
+	l.dialDue = now.Add(dialTime + dialPause)
+	to := l.peer
+	mustBeNear := !l.lacksDatagrams
+	first := l.appendMessage(nil, frame{kind: link.KindBatch})
+	l.cfg.Go(func(ctx context.Context) {
+		defer l.dialledPipes.Add(-1)
+		var conn *link.Pipe
+		var err error
+		if l.dialledPipes.Add(1) <= maxPipes {
+			conn, err = l.openPipe(ctx, to, first, mustBeNear)
+		}
+		l.mu.Lock()
+		now := l.env.Clock()
+		l.dialDue = now.Add(dialPause)
+		if err != nil {
+			l.rest(now)
+			l.dialDue = l.restUntil
+		}
+		if conn == nil {
+			l.mu.Unlock()
+			return
+		}
+		r := newPipe(conn)
+		if l.peer == to {
+			l.pipe = r
+			l.isNear = l.client.RoundTrips().Base(to) <= nearTime
+		} else {
+			l.dropRoute(r)
+		}
+		l.unlock()
+		defer context.AfterFunc(ctx, conn.Close)()
+		l.runPipe(r, idleTime)
+	})
+}
+
+// openPipe returns a pipe to a member, or nil if the member has no pipes or is too far away. It
+// runs without the mutex.
+func (l *line) openPipe(ctx context.Context, to swim.ID, first []byte, mustBeNear bool) (*link.Pipe, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTime)
+	defer cancel()
+	if has, err := l.cfg.Features.Has(ctx, to, peer.Batches); !has {
+		return nil, err
+	}
+	trips := l.client.RoundTrips()
+	if mustBeNear && trips.Base(to) > nearTime {
+		// Only datagrams measure the round trip, and the calls may be too large for them.
+		if _, err := l.client.Ping(ctx, to); err != nil || trips.Base(to) > nearTime {
+			return nil, err
+		}
+	}
+	return l.client.Streams().OpenPipe(ctx, to, first)
+}
+
+// ServePipe serves a stream that begins with a batch, until it breaks. The node closes a pipe that
+// it does not want.
+func (d *Service) ServePipe(s *link.Stream, m link.Message) error {
+	defer d.acceptedPipes.Add(-1)
+	if d.acceptedPipes.Add(1) > maxPipes {
+		return s.WriteAll([]link.Message{{Kind: link.KindDone, From: m.To, To: m.From}})
+	}
+	l, _, err := d.lockForMessage(m)
+	if l == nil {
+		return cmp.Or(err, peer.ErrNotMember)
+	}
+	greeting := l.appendMessage(nil, frame{kind: link.KindBatch})
+	l.mu.Unlock()
+	r := newPipe(d.client.Streams().Pipe(s))
+	defer r.conn.Close()
+	if err := r.conn.Write(greeting); err != nil {
+		return err
+	}
+	l.runPipe(r, 4*idleTime)
+	return nil
+}
+
+func newPipe(conn *link.Pipe) *route {
+	p := &pipe{conn: conn, wake: make(chan struct{}, 1)}
+	return &route{way: byPipe, room: pipeRoom, pipe: p}
+}
+
+// runPipe reads a pipe until it breaks or has been silent for idle. It runs without the mutex.
+func (l *line) runPipe(r *route, idle time.Duration) {
+	l.cfg.Go(func(context.Context) { l.writePipe(r) })
+	r.conn.CloseWhenSilent(idle)
+	for {
+		m, err := r.conn.Read()
+		if err == nil {
+			err = l.takeFromPipe(r, m)
+		}
+		if err != nil {
+			l.mu.Lock()
+			l.dropRoute(r)
+			l.unlock()
+			return
+		}
+	}
+}
+
+// takeFromPipe handles a batch. It runs without the mutex.
+func (l *line) takeFromPipe(r *route, m link.Message) error {
+	frames, ok := readBatch(m)
+	if !ok {
+		return link.ErrMessage
+	}
+	found, _, err := l.lockForMessage(m)
+	if found == nil {
+		return cmp.Or(err, peer.ErrNotMember)
+	}
+	defer found.unlock()
+	if found != l {
+		return peer.ErrNotMember
+	}
+	by := l.arrive(r)
+	r.unheard = 0
+	return eachFrame(frames, func(f frame) error { return l.take(f, &by) })
+}
+
+// startPipe sends the frames that wait for a pipe, unless somebody is doing so. A call that has no
+// company is written at once, which releases the mutex meanwhile. The others are left to the
+// writer, so that they leave together.
+func (l *line) startPipe(r *route) {
+	if r.senders > 0 || len(r.queue) == 0 {
+		return
+	}
+	r.senders++
+	if len(r.queue) == 1 && !l.hasCompany(r) && r.unheard+pipeRoom <= directRoom {
+		l.writeBatch(r)
+	}
+	if len(r.queue) == 0 {
+		r.senders--
+		return
+	}
+	r.isWritersTurn = true
+	chans.Signal(r.wake)
+}
+
+// hasCompany reports whether more frames are likely to follow at once.
+func (l *line) hasCompany(r *route) bool {
+	if r == l.pipe {
+		return len(l.calls) > 1
+	}
+	return l.unansweredRequests > 0
+}
+
+// writePipe is the writer of a pipe. It runs without the mutex.
+func (l *line) writePipe(r *route) {
+	for range r.wake {
+		runtime.Gosched() // Callers and handlers that are ready to run join this batch.
+		l.mu.Lock()
+		if r.isWritersTurn {
+			for len(r.queue) > 0 {
+				l.writeBatch(r)
+			}
+			r.isWritersTurn = false
+			r.senders--
+		}
+		isBroken := r.isBroken
+		l.unlock()
+		if isBroken {
+			return
+		}
+	}
+}
+
+// writeBatch writes frames from the queue of a pipe, and releases the mutex meanwhile.
+func (l *line) writeBatch(r *route) {
+	var count int
+	r.memory, count = l.appendBatch(r.memory[:0], r)
+	if count == 0 {
+		return
+	}
+	r.unheard += len(r.memory)
+	l.mu.Unlock()
+	err := r.conn.Write(r.memory)
+	l.mu.Lock()
+	if err != nil {
+		l.dropRoute(r)
+	}
+}
+
+// checkLateness sends a probe if a call's copy has been in the pipe for too long.
+func (l *line) checkLateness(c *call, now swim.Instant) {
+	if p := l.pipe; p.lateSince == 0 && !c.isQueued && now.Sub(c.sent) >= l.pause/2 {
+		p.lateSince = c.sent
+		l.sendProbe(now)
+	}
+}
+
+// noteReply notes that a copy has had its reply, which was written at the given time.
+func (p *pipe) noteReply(sent swim.Instant) {
+	if sent >= p.lateSince {
+		p.lateSince = 0
+		p.overtaken = 0
+	}
+}
+
+// noteOvertaking notes that a probe was answered. A late pipe then has a moment to catch up, in
+// case the member was merely paused.
+func (l *line) noteOvertaking(now swim.Instant) {
+	if p := l.pipe; p != nil && p.lateSince != 0 && p.overtaken == 0 {
+		p.overtaken = now
+		l.schedule(&l.probeDue, now.Add(l.pause/4))
+	}
+}
+
+// checkPipe gives up a pipe that a datagram has overtaken, because its path is lossy or full.
+func (l *line) checkPipe(now swim.Instant) {
+	p := l.pipe
+	if p == nil || p.overtaken == 0 {
+		return
+	}
+	if due := p.overtaken.Add(l.pause / 4); now < due {
+		l.schedule(&l.probeDue, due)
+		return
+	}
+	l.dropRoute(p)
+	l.rest(now)
+}
+
+// rest does without a pipe for a time, which grows while the trouble recurs.
+func (l *line) rest(now swim.Instant) {
+	if now.Sub(l.restUntil) > 4*l.restTime {
+		l.restTime = 0
+	}
+	l.restTime = min(max(4*l.restTime, minRest), maxRest)
+	l.restUntil = now.Add(l.restTime)
+}

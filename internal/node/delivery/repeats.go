@@ -1,0 +1,181 @@
+package delivery
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/chans"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// repeats is the part of a call that decides when its next copy leaves.
+type repeats struct {
+	copies       int // This many copies were sent.
+	unanswered   int // This many copies have had no reply.
+	hasReply     bool
+	isQueued     bool // The latest copy has not left yet.
+	hasStrayCopy bool // A pipe or detour broke while it had a copy, which may arrive much later.
+	expectsReply bool // The latest copy should get a reply, and has had none.
+
+	route *route // The latest copy took this route, which is nil for a stream.
+	bulk  int    // The call has this share in the bulk of the line.
+
+	sent, due swim.Instant
+	pause     time.Duration // The next copy follows after this pause.
+	// firstPause is the member's estimated retry time when the call began. Under packet loss, the
+	// late answers to other calls raise that estimate, which must not stretch the pauses of this
+	// one.
+	firstPause time.Duration
+
+	streamFailures int
+	isUnconnected  bool // A stream of the call has failed to connect in time.
+}
+
+const (
+	// maxPause is the longest pause between two copies on a short path.
+	maxPause = time.Second / 5
+	// A call that fits into a datagram also tries a stream after this many copies without a reply,
+	// because the path may drop only the larger datagrams.
+	maxUnanswered = 4
+	// scanTime is how long the line rests for each open call after it has looked at all of them.
+	scanTime = 8 * time.Microsecond
+)
+
+// send hands the next copy of a call to a route, or to a stream if the route is nil.
+func (l *line) send(c *call, r *route, now swim.Instant) {
+	c.route = r
+	c.sent = now
+	c.isQueued = true
+	c.expectsReply = true
+	switch {
+	case r == nil:
+		l.wantStream(c)
+		l.repeatAt(c, now.Add(c.pause))
+	case r.way == byPipe:
+		if c.bulk == 0 && !l.fits(c) {
+			c.bulk = c.size()
+			l.bulk += c.bulk
+		}
+		l.enqueue(r, step{number: c.number, call: c})
+		l.repeatAt(c, now.Add(c.pause/2)) // A stalled pipe holds up many calls.
+	default:
+		l.enqueue(r, step{number: c.number, call: c})
+		l.repeatAt(c, now.Add(c.pause))
+	}
+}
+
+// wantStream makes the caller's goroutine send a copy over a stream, unless it is doing so.
+func (l *line) wantStream(c *call) {
+	if l.client.Streams() == nil {
+		c.finish(nil, errNoStreams(l.peer))
+	} else if !c.needsStream {
+		c.needsStream = true
+		chans.Signal(c.wake)
+	}
+}
+
+func (l *line) repeatAt(c *call, at swim.Instant) {
+	c.due = at
+	l.schedule(&l.repeatsDue, at)
+}
+
+// repeatAll makes all calls overdue, because their routes have changed.
+func (l *line) repeatAll() {
+	now := l.env.Clock()
+	for _, c := range l.calls {
+		if c.refusal == nil {
+			l.repeatAt(c, now)
+		}
+	}
+}
+
+// repeatOverdue looks after the calls whose pause is over.
+func (l *line) repeatOverdue(now swim.Instant) {
+	for _, c := range l.calls {
+		if !c.isOver && now >= c.due {
+			l.noteMiss(c)
+			c.due = now.Add(l.repeat(c, now))
+		}
+		l.repeatsDue = min(l.repeatsDue, c.due)
+	}
+	l.repeatsDue = max(l.repeatsDue, now.Add(time.Duration(len(l.calls))*scanTime))
+}
+
+// repeat sends another copy of an overdue call if that can help (rule Q5), and returns when to look
+// at the call again.
+func (l *line) repeat(c *call, now swim.Instant) time.Duration {
+	if c.expectsReply && c.route.isReliable() {
+		return c.firstPause / 2 // The route delivers the copy, or breaks.
+	}
+	if c.expectsReply && c.route != nil && c.route.isBroken {
+		c.hasStrayCopy = true
+	}
+	r := l.routeFor(c)
+	if c.needsStream && r != nil && r == l.detour && l.givesUpStream(c) {
+		if c.endStream != nil {
+			c.endStream()
+		}
+		return c.firstPause
+	}
+	if c.needsStream && !l.fits(c) {
+		return max(c.firstPause, maxPause)
+	}
+	if c.needsStream && (r == nil || c.stage == fetching) {
+		r = l.smallRoute() // A poll reminds the member to keep the answer.
+	}
+	if r == &l.datagrams && c.route == r && c.expectsReply && !l.isSelf() {
+		if wait := l.delayOfRepeat(c, now); wait > 0 {
+			return wait
+		}
+		if c.unanswered >= maxUnanswered && l.client.HasSecondWay() && l.silentProbes < streamProbes {
+			l.wantStream(c)
+		}
+	}
+	if c.refusal != nil {
+		c.stage = max(c.stage, polling) // No copy is on its way now, so ask whether one was accepted.
+	}
+	c.pause = min(2*c.pause, c.longestPause(now))
+	l.send(c, r, now)
+	return c.pause
+}
+
+// delayOfRepeat returns how long an unanswered datagram must wait before it is repeated. If the
+// result is 0, the repeat was charged to the member's budget.
+func (l *line) delayOfRepeat(c *call, now swim.Instant) time.Duration {
+	if wait := l.roundTrip() - now.Sub(c.sent); wait > 0 && l.client.OnlyTCP() {
+		return wait // Over a connection, a repeat would only wait behind the first copy.
+	}
+	if l.client.Repeats().Allow(l.peer) {
+		return 0
+	}
+	// Thousands of calls may be waiting, so each soon asks less often, and at a random time.
+	pause := max(c.firstPause, min(now.Sub(c.began)/2, maxPause))
+	return pause/2 + rand.N(pause)
+}
+
+// longestPause returns the longest time between two copies. A member that has the request must hear
+// from us well within quietTime.
+func (c *call) longestPause(now swim.Instant) time.Duration {
+	if c.stage != delivering {
+		return min(max(c.firstPause, maxPause, now.Sub(c.began)/8), quietTime/2)
+	}
+	return max(3*c.firstPause, maxPause)
+}
+
+// noteReply feeds a reply into the estimate of the round trip and the retry budget.
+func (l *line) noteReply(c *call, by *arrival) {
+	switch way := by.route.way; {
+	case l.isSelf(), way == byDetour:
+	case way == byPipe:
+		by.route.noteReply(c.sent)
+	case way == byDatagram && !c.hasReply && c.route == &l.datagrams:
+		l.client.RoundTrips().Note(l.peer, by.now.Sub(c.began), c.copies)
+		fallthrough
+	default:
+		l.client.Repeats().Answered(l.peer, by.now.Sub(c.sent), way == byStream)
+	}
+	l.noteWorks(by)
+	c.hasReply = true
+	c.expectsReply = false
+	c.unanswered--
+}

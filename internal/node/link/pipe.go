@@ -1,0 +1,80 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Pipe is a stream on which both sides send messages whenever they like. It has no deadline. One
+// goroutine may read while another writes.
+type Pipe struct {
+	streams *Streams
+	stream  *Stream
+	silence *time.Timer // The timer is nil unless CloseWhenSilent was called.
+}
+
+var errKeysChanged = fmt.Errorf("%w: the keys have changed", errBroken)
+
+// OpenPipe opens a pipe to a member, sends a first message, and waits for one of the same kind,
+// which it drops. The pipe outlives the context.
+func (s *Streams) OpenPipe(ctx context.Context, to swim.ID, first []byte) (*Pipe, error) {
+	held, answer, err := s.Hold(ctx, to, first)
+	if err != nil {
+		return nil, err
+	}
+	if answer.Kind != Kind(first[0]) {
+		held.Close()
+		return nil, errTooMany
+	}
+	return s.Pipe(held.stream), nil
+}
+
+// Pipe turns a stream into a pipe.
+func (s *Streams) Pipe(opened *Stream) *Pipe {
+	_ = opened.conn.SetDeadline(time.Time{}) // If the connection is closed, the next read reports it.
+	opened.allowance = 0
+	opened.isPipe = true
+	return &Pipe{streams: s, stream: opened}
+}
+
+// CloseWhenSilent closes the pipe once no byte has arrived for a time between idle and twice as
+// long. Only the goroutine that reads may call it.
+func (p *Pipe) CloseWhenSilent(idle time.Duration) {
+	p.silence = time.AfterFunc(time.Hour, func() {
+		if p.stream.hasHeard.Swap(false) {
+			p.silence.Reset(idle)
+		} else {
+			p.Close()
+		}
+	})
+	p.silence.Reset(idle)
+}
+
+// Read waits for the next message, which is valid until the next call. It fails once the keys have
+// changed, because one of them may have been revoked.
+func (p *Pipe) Read() (Message, error) {
+	m, err := p.stream.read(p.streams.cfg.MaxMessage)
+	if err == nil && p.hasOldKeys() {
+		err = errKeysChanged
+	}
+	if err != nil && p.silence != nil {
+		p.silence.Stop()
+	}
+	return m, err
+}
+
+// Write sends an encoded message. It fails once the keys have changed.
+func (p *Pipe) Write(message []byte) error {
+	if p.hasOldKeys() {
+		return errKeysChanged
+	}
+	return p.stream.write(message, nil, false)
+}
+
+func (p *Pipe) hasOldKeys() bool { return p.stream.secrets != p.streams.secrets.Load() }
+
+// Close ends the pipe, and the calls that wait for it.
+func (p *Pipe) Close() { _ = p.stream.conn.Close() }

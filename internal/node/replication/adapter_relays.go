@@ -1,0 +1,66 @@
+package replication
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// randomRelays is how many members FindRelay asks besides the one that the core prefers.
+const randomRelays = 3
+
+// CallThrough returns the answer of the member to, which is asked by the member via.
+func (c *Adapter) CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error) {
+	return c.endpoint.CallThrough(ctx, via, to, question, answerSize)
+}
+
+// FindRelay asks a member through the relay that the core prefers and through a few random ones,
+// and returns the first that brings an answer.
+func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte) (swim.ID, bool) {
+	preferred, others := c.relaysFor(to)
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	asked := others[:min(len(others), randomRelays)]
+	if preferred != (swim.ID{}) {
+		asked = append(asked, preferred)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	found := make(chan swim.ID, len(asked))
+	var asking sync.WaitGroup
+	for _, via := range asked {
+		asking.Go(func() {
+			if _, err := c.CallThrough(ctx, via, to, question, 0); err == nil {
+				found <- via
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	close(found)
+	via, isFound := <-found
+	return via, isFound
+}
+
+// relays returns the relay that the core prefers, and a random other one. Either may be zero.
+func (c *Adapter) relays(target swim.ID) (preferred, random swim.ID) {
+	preferred, others := c.relaysFor(target)
+	if len(others) > 0 {
+		random = others[rand.IntN(len(others))]
+	}
+	return preferred, random
+}
+
+// relaysFor returns the members that can relay a call to a target: the one that the core prefers,
+// which may be zero, and all others.
+func (c *Adapter) relaysFor(target swim.ID) (preferred swim.ID, others []swim.ID) {
+	c.loop.DoIfOpen(func() {
+		if id, ok := c.loop.Core().PreferredRelay(); ok && id != target {
+			preferred = id
+		}
+	})
+	isTaken := func(id swim.ID) bool { return id == target || id == preferred }
+	return preferred, slices.DeleteFunc(c.Members().Active(), isTaken)
+}
