@@ -71,6 +71,7 @@ var rooms = []room{
 	{path: "test/forgetting", ours: []string{".", "internal", "leader"}},
 	{path: "test/faults", ours: []string{".", "swim", "transport", "internal", "leader"}},
 	{path: "internal/tools/everyday/probe", ours: []string{".", "transport", "selkiehttp", "internal/dev"}},
+	{path: "test/heavy/peers", ours: []string{".", "transport", "internal/dev"}, others: true},
 	{path: "test/heavy/browser", ours: []string{"internal/dev"}, others: true},
 	{path: "test/heavy/releases", ours: []string{".", "internal/dev"}, others: true},
 }

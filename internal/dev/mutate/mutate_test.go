@@ -124,8 +124,8 @@ func TestBugThatDoesNotFitIsNamed(t *testing.T) {
 	}
 }
 
-func TestEveryBugOfReplicationAndJoiningFitsTheCode(t *testing.T) {
-	for _, list := range []string{"replicationbugs.txt", "joiningbugs.txt"} {
+func TestEveryBugOfTheNodesPartsFitsTheCode(t *testing.T) {
+	for _, list := range []string{"replicationbugs.txt", "joiningbugs.txt", "deliverybugs.txt"} {
 		_, err := OverlayOf(list, filepath.Join("..", "..", ".."), t.TempDir())
 		if err != nil {
 			t.Error(err)

@@ -13,7 +13,8 @@ import (
 
 // An Inbox queues one topic's messages for [Service.Receive]. Broadcasts and direct messages have separate capacities.
 type Inbox struct {
-	most   int           // of each sort
+	most   int // of each sort
+	made   time.Time
 	more   chan struct{} // wakes one receiver
 	wanted atomic.Bool   // The application is calling Receive.
 
@@ -25,7 +26,7 @@ type Inbox struct {
 	shares              map[swim.Addr]share
 	receivers           int
 	gap                 *time.Timer // The timer starts when a call of Receive ends.
-	lastTaken, lastLate time.Time
+	lastTaken, lastLate swim.Instant
 	// Messages that found no place.
 	lostDirect, lostBroadcasts uint64
 }
@@ -33,7 +34,7 @@ type Inbox struct {
 type waitingMessage struct {
 	Message
 	number uint64
-	since  time.Time
+	since  swim.Instant
 }
 
 // A share is how much room some messages take.
@@ -43,8 +44,11 @@ type share struct{ count, bytes int }
 const maxWaitingBytes = 16 << 20
 
 func newWaitingMessages(most int) *Inbox {
-	return &Inbox{most: most, more: make(chan struct{}, 1), shares: make(map[swim.Addr]share)}
+	return &Inbox{most: most, made: time.Now(), more: make(chan struct{}, 1), shares: make(map[swim.Addr]share)}
 }
+
+// clock returns the time, which costs half as much as time.Now. It begins long after the instant 0.
+func (w *Inbox) clock() swim.Instant { return swim.Instant(time.Hour + time.Since(w.made)) }
 
 // add queues a message, and returns the outcome.
 func (w *Inbox) add(m Message) outcome {
@@ -76,7 +80,7 @@ const longestLag = time.Second
 func (w *Inbox) offer(m Message) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.broadcasts) == w.most && w.wanted.Load() && time.Since(w.broadcasts[0].since) < longestLag {
+	if len(w.broadcasts) == w.most && w.wanted.Load() && w.clock().Sub(w.broadcasts[0].since) < longestLag {
 		return false
 	}
 	w.addBroadcast(m)
@@ -96,7 +100,7 @@ func (w *Inbox) addBroadcast(m Message) outcome {
 func (w *Inbox) arrive(m Message) waitingMessage {
 	w.arrived++
 	chans.Signal(w.more)
-	return waitingMessage{m, w.arrived, time.Now()}
+	return waitingMessage{m, w.arrived, w.clock()}
 }
 
 // account changes the shares by a message that comes (1) or goes (-1). The mutex is held.
@@ -148,10 +152,14 @@ func (w *Inbox) first() (m Message, ok bool) {
 	}
 	m = (*from)[0].Message
 	(*from)[0] = waitingMessage{}
-	*from = (*from)[1:]
+	if len(*from) == 1 {
+		*from = (*from)[:0] // The next message takes the same place.
+	} else {
+		*from = (*from)[1:]
+	}
 	if m.Kind != KindBroadcast {
 		w.account(m, -1)
-		w.lastTaken = time.Now()
+		w.lastTaken = w.clock()
 	}
 	if len(w.direct)+len(w.broadcasts) > 0 {
 		chans.Signal(w.more)

@@ -69,7 +69,7 @@ func (w *Inbox) refuseUnwanted() {
 
 // isMoving reports whether a full queue will soon have room. The mutex is held.
 func (w *Inbox) isMoving() bool {
-	return w.receivers > 0 && len(w.direct) > 0 && min(time.Since(w.lastTaken), time.Since(w.direct[0].since)) < longestLag
+	return w.receivers > 0 && len(w.direct) > 0 && w.clock().Sub(max(w.lastTaken, w.direct[0].since)) < longestLag
 }
 
 // isLate reports whether a request is past its deadline or, while requests expire in the queue, has
@@ -82,10 +82,10 @@ func (w *Inbox) isLate(r *Request, now swim.Instant) bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if left > 0 && (len(w.direct) == 0 || time.Since(w.lastLate) > longestLag) {
+	if left > 0 && (len(w.direct) == 0 || w.clock().Sub(w.lastLate) > longestLag) {
 		return false
 	}
-	w.lastLate = time.Now()
+	w.lastLate = w.clock()
 	if r.couldBeServed() {
 		w.lostDirect++
 	}
