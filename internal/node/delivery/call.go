@@ -141,7 +141,7 @@ func (l *line) end(c *call) {
 	delete(l.calls, c.number)
 	l.bulk -= c.bulk
 	if c.kind == link.KindTimed && c.copies > 0 {
-		if len(l.receipts) == 0 {
+		if l.receiptsDue == loop.Never {
 			l.schedule(&l.receiptsDue, l.env.Clock().Add(receiptDelay))
 		}
 		l.receipts = binary.BigEndian.AppendUint64(l.receipts, c.number)

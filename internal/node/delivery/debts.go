@@ -76,6 +76,7 @@ func isBulk(answer *[]byte) bool { return len(*answer) > 1<<10 }
 // oweAnswer keeps the answer to a request.
 func (l *line) oweAnswer(r *Request, answer *[]byte) {
 	r.answer = answer
+	r.heard = l.env.Clock() // The caller has quietTime to confirm it.
 	l.unansweredRequests--
 	l.debts.unanswered.Add(-1)
 	l.countAnswer(answer, 1)

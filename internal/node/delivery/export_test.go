@@ -5,7 +5,6 @@ package delivery
 const (
 	QuickAnswerTime = quickAnswer
 	AnswerLifetime  = answerTime
-	MaxOpen         = maxOpen
 	MaxOwedBytes    = maxOwedBytes
 )
 

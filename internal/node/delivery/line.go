@@ -152,11 +152,14 @@ func (l *line) sweep(now swim.Instant) {
 	l.forgetSilentCallers(now)
 	l.calls = rebuilt(l.calls)
 	l.served = rebuilt(l.served)
-	if now.Sub(l.used) >= sweepTime {
+	isIdle := now.Sub(l.used) >= sweepTime
+	if isIdle {
 		l.spareCalls = nil
-		l.datagrams.trim()
+		l.receipts = trimmed(l.receipts)
+		l.unacknowledged = trimmed(l.unacknowledged)
+		l.datagrams.queue = trimmed(l.datagrams.queue)
 	}
-	if len(l.calls)+len(l.served)+len(l.spareCalls) > 0 {
+	if !isIdle || len(l.calls)+len(l.served) > 0 {
 		l.schedule(&l.sweepDue, now.Add(sweepTime))
 	}
 }
@@ -170,4 +173,12 @@ func rebuilt[V any](m map[uint64]V) map[uint64]V {
 	fresh := make(map[uint64]V, len(m))
 	maps.Copy(fresh, m)
 	return fresh
+}
+
+// trimmed returns a slice, or nil if it is empty.
+func trimmed[E any](s []E) []E {
+	if len(s) == 0 {
+		return nil
+	}
+	return s
 }

@@ -68,6 +68,7 @@ func (d *Service) FollowSelf() {
 	if self != d.self || maxPacket != d.maxPacket {
 		d.self = self
 		d.maxPacket = maxPacket
+		d.hasLeft.Store(self.State == swim.Left)
 		d.MembersChanged()
 	}
 }

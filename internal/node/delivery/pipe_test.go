@@ -101,16 +101,18 @@ func TestPipeEndsWithItsKey(t *testing.T) {
 
 // The caller is cut off while its answers are on their way, so no receipt comes.
 func TestAnswersOfSilentCallersAreLimitedAndForgotten(t *testing.T) {
-	t.Parallel()
-	inWorld(t, 3, func(w *world) {
-		time.AfterFunc(time.Second, w.host(1).PowerOff)
-		w.run(load{rate: 200, answer: 500_000, handler: time.Second, lasts: time.Second, timeout: 2 * time.Second})
-		kept := w.service(2).AnswerBytes()
-		assert.AtMost(w.t, "the bytes of kept answers", kept, delivery.MaxOwedBytes)
-		assert.AtMost(w.t, "half of the limit, compared with the kept bytes", delivery.MaxOwedBytes/2, kept)
-		time.Sleep(delivery.AnswerLifetime)
-		assert.Equal(w.t, "the bytes after a minute", w.service(2).AnswerBytes(), 0)
-	})
+	const calls = 200
+	for _, size := range []int{100, 500_000} {
+		inWorld(t, 3, func(w *world) {
+			time.AfterFunc(time.Second, w.host(1).PowerOff)
+			w.run(load{rate: calls, answer: size, handler: time.Second, lasts: time.Second, timeout: 2 * time.Second})
+			kept := w.service(2).AnswerBytes()
+			assert.AtMost(w.t, "the bytes of kept answers", kept, delivery.MaxOwedBytes)
+			assert.Equal(w.t, "most answers are kept", kept > min(calls*size, delivery.MaxOwedBytes)/2, true)
+			time.Sleep(delivery.AnswerLifetime + 2*time.Second)
+			assert.Equal(w.t, "the bytes after a minute", w.service(2).AnswerBytes(), 0)
+		})
+	}
 }
 
 func TestCallsGoOnAfterEitherSideHasRestarted(t *testing.T) {

@@ -102,7 +102,7 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	default:
 		l.reply(r, r.route)
 	}
-	if l.debts.isHandedOver.Load() && l.cfg.Self.IsLeaving() && !l.isSelf() {
+	if !l.isSelf() && (l.hasLeft.Load() || l.debts.isHandedOver.Load() && l.cfg.Self.IsLeaving()) {
 		return fmt.Errorf("selkie: %w", swim.ErrLeft) // Leave no longer waits, so the answer may not arrive.
 	}
 	return nil

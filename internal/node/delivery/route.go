@@ -55,13 +55,6 @@ const (
 // isReliable reports whether a route delivers what it takes unless it breaks. It may be nil.
 func (r *route) isReliable() bool { return r != nil && r.way >= byPipe && !r.isBroken }
 
-// trim frees the memory of an empty queue.
-func (r *route) trim() {
-	if len(r.queue) == 0 {
-		r.queue = nil
-	}
-}
-
 // enqueue queues a frame, which leaves when the line is unlocked. It reports false if the frame is
 // dropped. A pipe or a detour must lose none, so it breaks then.
 func (l *line) enqueue(r *route, s step) bool {
@@ -96,6 +89,7 @@ func (l *line) dropRoute(r *route) {
 		chans.Signal(r.wake)
 		go r.conn.Close() // Closing a TLS connection can wait for a write.
 	}
+	l.schedule(&l.receiptsDue, l.env.Clock())
 	l.repeatAll()
 }
 
@@ -187,6 +181,10 @@ func (l *line) appendMessage(b []byte, f frame) []byte {
 // appendBatch appends a message with the frames that wait for a route, and returns their number.
 func (l *line) appendBatch(b []byte, r *route) (_ []byte, count int) {
 	b = l.appendMessage(b, frame{kind: link.KindBatch})
-	count = l.drain(r, batchSize, func(f frame) { b = f.appendTo(b) })
+	add := func(f frame) { b = f.appendTo(b) }
+	if r == l.pipe { // Early receipts let the member use the memory of its answers again.
+		count = l.drainReceipts(r.room, add)
+	}
+	count += l.drain(r, batchSize, add)
 	return b, count
 }

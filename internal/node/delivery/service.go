@@ -25,6 +25,7 @@ type Service struct {
 	broadcasts broadcasts
 
 	dialledPipes, acceptedPipes atomic.Int32
+	hasLeft                     atomic.Bool
 
 	// Only the loop uses these fields.
 	self      swim.Member[swim.ID]
