@@ -1,41 +1,55 @@
-package presence_test
+package presence
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/dev/long"
-	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/presence"
 )
 
-func TestTableStallsAcrossACutOnceItHasToFetch(t *testing.T) {
+// exceptTheBridge cuts all paths but those of the first member.
+func exceptTheBridge(from, to netip.AddrPort) bool { return from != addrOf(0) && to != addrOf(0) }
+
+func TestTheFirstCopyCrossesACut(t *testing.T) {
 	t.Parallel()
-	long.Only(t)
-	nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
-		writer, err := presence.Open(nodes[1], "online")
-		assert.Must(t, err)
-		reader, err := presence.Open(nodes[2], "online")
-		assert.Must(t, err)
-		time.Sleep(5 * time.Second)
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		w.members[1].logIn(t, 0, 5000) // These entries fill several pages.
+		node, socket := w.startNode(2)
+		time.Sleep(20 * time.Second) // All members probe each other meanwhile.
+		w.cut(exceptTheBridge)
+		w.members = append(w.members, w.open(node, socket))
+		w.within(5*time.Second, w.checkTables)
+	})
+}
 
-		bridge := nodes[0].Self().Addr()
-		nodetest.Cut(network, simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool { return from != bridge && to != bridge })
-		assert.Must(t, writer.Set("small", nil))
+func TestAMissedChangeCrossesACut(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		writer, reader := w.members[1], w.members[2]
 		time.Sleep(20 * time.Second)
-		assert.Must(t, writer.Set("large", make([]byte, 3000)))
-		time.Sleep(time.Second)
-		assert.Must(t, writer.Set("later", nil))
-		time.Sleep(time.Minute)
-		assert.Equal(t, "entries during the cut", reader.Stats().Entries, 1)
-		assert.Equal(t, "the table is ready", reader.Ready() == nil, false)
+		w.cut(exceptTheBridge)
+		stop := reader.loseBroadcasts()
+		for number := range 20 {
+			writer.set(t, user(number), device)
+			time.Sleep(time.Second)
+		}
+		assert.Equal(t, "broadcasts were lost", stop() > 0, true)
+		writer.set(t, "last", device)
+		w.within(5*time.Second, w.checkTables)
+	})
+}
 
-		network.Change(func(c *simnet.Conditions) { c.Cut = nil })
-		time.Sleep(time.Minute)
-		assert.Equal(t, "entries after the cut", reader.Stats().Entries, 3)
+func TestALargeEntryCrossesACut(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		writer := w.members[1]
+		time.Sleep(20 * time.Second)
+		w.cut(exceptTheBridge)
+		writer.set(t, "large", strings.Repeat("v", 3000))
+		w.within(5*time.Second, w.checkTables)
+		writer.set(t, "later", device)
+		w.within(5*time.Second, w.checkTables)
 	})
 }

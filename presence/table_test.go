@@ -210,11 +210,10 @@ func TestReadyTellsUnknownFromEmpty(t *testing.T) {
 		for i, m := range w.members {
 			m.logIn(t, 100*i, 100*(i+1))
 		}
-		// More members are silent than large pages are requested at once.
-		reachable, newcomer := w.members[:10], addrOf(30)
-		w.cut(func(from, to netip.AddrPort) bool {
-			return from == newcomer && to.Compare(addrOf(10)) >= 0 || to == newcomer && from.Compare(addrOf(10)) >= 0
-		})
+		// More members are silent than large pages are requested at once. No member can relay to them.
+		reachable := w.members[:10]
+		isSilent := func(at netip.AddrPort) bool { return at.Compare(addrOf(10)) >= 0 && at != addrOf(30) }
+		w.cut(func(from, to netip.AddrPort) bool { return isSilent(from) != isSilent(to) })
 		reader := w.start(30)
 		if reader.Ready() == nil {
 			t.Error("the table is ready before the node has joined")
@@ -232,20 +231,27 @@ func TestReadyTellsUnknownFromEmpty(t *testing.T) {
 		assert.Must(t, reader.WaitReady(t.Context()))
 		w.members = append(w.members, reader)
 		w.within(time.Minute, w.checkTables)
-	})
+	}, keepSilentMembers)
 }
+
+// keepSilentMembers lets a member be cut off from all others for a while without being declared
+// down.
+func keepSilentMembers(c *selkie.Config) { c.Protocol.LongestPause = time.Minute }
 
 func TestAReaderThatKnowsOfAGapIsNotReady(t *testing.T) {
 	t.Parallel()
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		writer, reader := w.members[1], w.members[2]
-		w.cut(func(from, to netip.AddrPort) bool { return from != addrOf(0) && to != addrOf(0) })
-		writer.set(t, "large", strings.Repeat("v", 2000)) // The first member relays the notice, but no request.
+		writer.set(t, "small", "v") // The first broadcast of a member leaves only if it gets answers.
+		time.Sleep(time.Second)
+		assert.Must(t, w.checkTables())
+		w.cut(nodetest.Into(writer.addr.String()))
+		writer.set(t, "large", strings.Repeat("v", 2000)) // The notice leaves, but no request arrives.
 		time.Sleep(5 * time.Second)
 		assert.WantError(t, "Ready", reader.Ready(), errNotCopied)
 		w.cut(nil)
 		w.within(repairBound, w.checkTables)
-	})
+	}, keepSilentMembers)
 }
 
 func TestAMemberWhoseSeedsAreSilentIsNotReady(t *testing.T) {
@@ -358,15 +364,18 @@ func TestAnEntryThatCannotBeSentIsReported(t *testing.T) {
 
 func TestCopiesWorkWithoutTCP(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 2, func(t *testing.T, w *world) {
-		w.members[0].logIn(t, 0, 1000)
-		w.network.Change(func(c *simnet.Conditions) {
-			c.Cut = simnet.Cutting(simnet.TCP, nodetest.Around(parttest.Addr(2)))
+	// A third member relays large pages in datagrams. Without one, the reader asks for small pages.
+	for _, others := range []int{1, 2} {
+		inWorld(t, others, func(t *testing.T, w *world) {
+			w.members[0].logIn(t, 0, 1000)
+			w.network.Change(func(c *simnet.Conditions) {
+				c.Cut = simnet.Cutting(simnet.TCP, nodetest.Around(parttest.Addr(others)))
+			})
+			w.members = append(w.members, w.start(others))
+			time.Sleep(requestTimeout)
+			w.within(repairBound, w.checkTables)
 		})
-		w.members = append(w.members, w.start(2))
-		time.Sleep(requestTimeout)
-		w.within(repairBound, w.checkTables)
-	})
+	}
 }
 
 func TestLimitsChangeNothing(t *testing.T) {

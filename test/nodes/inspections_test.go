@@ -1,15 +1,19 @@
 package nodes
 
 import (
+	"context"
 	"encoding/json"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -38,6 +42,31 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 		assert.WantError(t, "too many at once", atOnce(inspectionLimit+1, func() error { _, err := survey(parttest.Addr(2)); return err }), swim.ErrFull)
 		synctest.Wait()
 		assert.Equal(t, "received", got.Load(), 0)
+	})
+}
+
+func TestInspectionsCrossACutAndTheSurveyShowsIt(t *testing.T) {
+	t.Parallel()
+	nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+		bridge, asker, beyond := nodes[0].Self().Addr(), nodes[1], nodes[2]
+		time.Sleep(20 * time.Second) // All members probe each other meanwhile.
+		nodetest.Cut(network, simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool {
+			return from != bridge && to != bridge
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+
+		answer, err := asker.Request(ctx, beyond.Self().ID, []byte(inspect.VersionQuestion))
+		assert.Must(t, err)
+		var v inspect.Version
+		assert.Must(t, json.Unmarshal(answer, &v))
+		assert.Equal(t, "version", v.Version, selkie.Version())
+
+		answer, err = asker.Request(ctx, beyond.Self().ID, []byte(inspect.SurveyQuestion))
+		assert.Must(t, err)
+		s, _ := inspect.ParseSurvey(answer)
+		assert.Equal(t, "the bridge answers a ping", s.RTTs[bridge.String()] > 0, true)
+		assert.Equal(t, "the round trip across the cut", s.RTTs[asker.Self().Addr().String()], -1)
 	})
 }
 

@@ -123,7 +123,8 @@ func sendLarge(t *testing.T, from, to *selkie.Node) {
 	go func() {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		assert.WantError(t, "a message that needs a stream", from.Send(ctx, to.Self().ID, make([]byte, 100_000)), context.DeadlineExceeded)
+		// The message tries a stream first, and then arrives in datagrams through another member.
+		assert.Must(t, from.Send(ctx, to.Self().ID, make([]byte, 100_000)))
 	}()
 }
 
