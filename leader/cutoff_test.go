@@ -28,8 +28,8 @@ func TestAWaitThatEndsDoesNotRepeatAnOutdatedRefusal(t *testing.T) {
 		leader, d := w.leader(), w.named("d")
 		_, err := leader.group.TryAcquire(t.Context(), "job", "one")
 		assert.Must(t, err)
-		// Gossip still shows the only voter as alive.
-		time.AfterFunc(time.Second, func() { d.cutFrom.Store(leader) })
+		// A member that is cut off from all others still lists the only voter as active.
+		time.AfterFunc(time.Second, func() { d.side.Store(1) })
 		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 		defer cancel()
 		_, err = d.group.Acquire(ctx, "job", "two")
@@ -74,7 +74,26 @@ func TestAPingThatIsCutShortDoesNotMakeAVoterUnreachable(t *testing.T) {
 	})
 }
 
-func TestAHolderReachesTheLeaderThroughAnotherVoter(t *testing.T) {
+// keepRouteThrough makes a member send its requests through a voter, as if its node had found no
+// relay to the leader. The member does not try the direct route again until resume is called.
+func (m *member) keepRouteThrough(voter *member) (resume func()) {
+	r := m.group.client.router
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.current = route{leader: r.roster.View().Leader, via: voter.node.Self().ID}
+	r.probedAt = time.Now().Add(time.Hour)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.probedAt = time.Time{}
+	}
+}
+
+func (m *member) hasDirectRoute() bool {
+	return m.group.client.router.choose(m.group.roster.View().Leader).isDirect()
+}
+
+func TestAHolderThatIsCutFromTheLeaderKeepsItsLease(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	for name, choose := range map[string]func(*world) *member{
@@ -95,13 +114,30 @@ func TestAHolderReachesTheLeaderThroughAnotherVoter(t *testing.T) {
 				assert.Equal(t, "the holders", len(status.Holders), 2)
 
 				w.heal()
-				w.within(15*time.Second, "requests take the direct path again", func() bool {
-					return m.group.client.router.choose(w.named("d").group.roster.View().Leader).isDirect()
-				})
+				w.within(15*time.Second, "requests take the direct route", m.hasDirectRoute)
 				w.wantHolder(tenure)
 			})
 		})
 	}
+}
+
+func TestAHolderRenewsThroughAVoterUntilTheLeaderAnswersAgain(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		d := w.named("d")
+		tenure := w.hold(d)
+		d.cutFrom.Store(w.leader())
+		resume := d.keepRouteThrough(w.follower())
+		time.Sleep(time.Minute)
+		w.wantHolder(tenure)
+		assert.Equal(t, "the route is direct", d.hasDirectRoute(), false)
+
+		w.heal()
+		resume()
+		w.within(15*time.Second, "requests take the direct route again", d.hasDirectRoute)
+		w.wantHolder(tenure)
+	})
 }
 
 func TestForceIsRefusedOnAMemberThatReachesAllVotersButTheLeader(t *testing.T) {
@@ -117,19 +153,26 @@ func TestForceIsRefusedOnAMemberThatReachesAllVotersButTheLeader(t *testing.T) {
 	})
 }
 
-func TestAContenderHearsOfAReleaseThroughAnotherVoter(t *testing.T) {
+func TestAContenderHearsOfAReleaseAcrossACut(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	inGroup(t, 5, abc, func(t *testing.T, w *world) {
-		w.named("e").contend("job")
-		w.wantTakeover(time.Second, nil)
-		tenure, d := w.judge.holder("job"), w.named("d")
-		d.cutFrom.Store(w.leader())
-		d.contend("job")
-		time.Sleep(20 * time.Second)
-		tenure.resign()
-		w.wantTakeover(50*time.Millisecond, tenure)
-	})
+	for name, isForwarded := range map[string]bool{"the node relays": false, "a voter forwards": true} {
+		t.Run(name, func(t *testing.T) {
+			inGroup(t, 5, abc, func(_ *testing.T, w *world) {
+				w.named("e").contend("job")
+				w.wantTakeover(time.Second, nil)
+				tenure, d := w.judge.holder("job"), w.named("d")
+				d.cutFrom.Store(w.leader())
+				if isForwarded {
+					d.keepRouteThrough(w.follower())
+				}
+				d.contend("job")
+				time.Sleep(20 * time.Second)
+				tenure.resign()
+				w.wantTakeover(50*time.Millisecond, tenure)
+			})
+		})
+	}
 }
 
 func TestAVoterForwardsOnlySoManyRequestsAtATime(t *testing.T) {
@@ -143,7 +186,8 @@ func TestAVoterForwardsOnlySoManyRequestsAtATime(t *testing.T) {
 			_, err := wire.Ask(ctx, topic, voter.node.Self().ID, wire.Request{Op: wire.OpDescribe})
 			return err
 		}
-		voter.cutFrom.Store(w.leader())
+		voter.side.Store(1) // The voter reaches nobody who could relay its requests to the leader.
+		w.named("d").side.Store(1)
 		for range maxForwarded {
 			go ask()
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 // A layout describes three zones that share the voters, and have one other member each.
@@ -138,5 +139,38 @@ func TestHoldersKeepTheirLeasesWhenTwoZonesAreCutApart(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// Rule G18. The node looks for a relay among a few random members, which may miss the voter.
+func TestHoldersKeepTheirLeasesIfOnlyOneVoterReachesBothSides(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
+	const shortestTTL, defaultTTL = wire.MinTTL, 5 * time.Second
+	for _, ttl := range []time.Duration{shortestTTL, defaultTTL} {
+		t.Run(ttl.String(), func(t *testing.T) {
+			inWorld(t, 24, []string{"a", "b", "c", "d", "e"}, func(_ *testing.T, w *world) {
+				for _, m := range w.members {
+					m.cfg.TTL = ttl
+				}
+				w.open()
+				holders := w.members[5:13]
+				var jobs []*job
+				for _, m := range holders {
+					jobs = append(jobs, m.startJob())
+					time.Sleep(w.between(0, ttl/10))
+				}
+				time.Sleep(ttl)
+				bridge := w.named("e") // A member that tries the voters in turn comes to this one last.
+				if bridge == w.leader() {
+					bridge = w.named("d")
+				}
+				w.cutPaths(func(from, to *member) bool {
+					return from != bridge && to != bridge && slices.Contains(holders, from) != slices.Contains(holders, to)
+				})
+				time.Sleep(ttl)
+				w.wantRunning(jobs)
+			})
+		})
 	}
 }
