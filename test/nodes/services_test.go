@@ -304,7 +304,7 @@ func TestEveryInstanceIsAnEndpointAndItsMemberOwnsKeysOnce(t *testing.T) {
 		assert.Must(t, n.SetServices([]selkie.Service{instance("web", 83, ""), instance("web", 81, "full"), instance("db", 5, ""), instance("web", 82, "")}))
 		// The tag selkie.service.NAME has a healthy instance.
 		wantTags(t, n, "selkie.instance.web.2:0.0.0.0:83 selkie.instance.web.3:0.0.0.0:81 full selkie.service.db:0.0.0.0:5 selkie.service.web:0.0.0.0:82")
-		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{db 10.0.0.1:5  0 } {web 10.0.0.1:81 full 0 } {web 10.0.0.1:82  0 } {web 10.0.0.1:83  0 }]")
+		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{db 10.0.0.1:5  0  } {web 10.0.0.1:81 full 0  } {web 10.0.0.1:82  0  } {web 10.0.0.1:83  0  }]")
 		assert.Must(t, n.SetTags(maps.Collect(n.Self().Tags())))
 		assert.Equal(t, "a bad instance is accepted", n.SetServices([]selkie.Service{instance("web", 81, ""), instance("web", 0, "")}) == nil, false)
 		time.Sleep(time.Second)
@@ -315,7 +315,7 @@ func TestEveryInstanceIsAnEndpointAndItsMemberOwnsKeysOnce(t *testing.T) {
 		assert.Must(t, n.Offer(instance("web", 80, "")))
 		wantTags(t, n, "selkie.service.db:0.0.0.0:5 selkie.service.web:0.0.0.0:80")
 		assert.Must(t, n.SetServices([]selkie.Service{instance("web", 80, ""), instance("web", 80, "twice")}))
-		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{web 10.0.0.1:80  0 }]")
+		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{web 10.0.0.1:80  0  }]")
 		assert.Must(t, n.Withdraw("web"))
 		wantTags(t, n, "")
 	})

@@ -20,7 +20,8 @@ type outgoing struct {
 
 	calls      map[uint64]*call
 	spareCalls []*call
-	receipts   []byte // These are the numbers of the requests that have ended since the last receipt.
+	delayed    []uint64 // The repeats of these calls wait for the budget.
+	receipts   []byte   // These are the numbers of the requests that have ended since the last receipt.
 }
 
 // A call is a message or request of ours. Each transmission of it is a copy, and all copies have

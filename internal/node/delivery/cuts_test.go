@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -121,4 +122,24 @@ func TestDeadOrOverloadedMemberCausesNoFlood(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCallsInBothDirectionsLeaveTheDetour(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		nodetest.Receive(w.nodes[1], nodetest.Echo)
+		var back sync.WaitGroup
+		back.Go(func() {
+			for end := time.Now().Add(6 * time.Second); time.Now().Before(end); {
+				assert.Equal(w.t, "a call back", nodetest.AskWithin(2*time.Second, w.nodes[2], w.nodes[1], nil), nil)
+			}
+		})
+		calls := load{rate: 250, lasts: 2 * time.Second, timeout: 2 * time.Second}
+		w.cut(both, between)
+		w.runWhole(calls)
+		w.cut(both, nowhere)
+		w.runWhole(calls)
+		assert.AtMost(w.t, "packets of the third member", w.runWhole(calls).ofOthers.Packets, 30)
+		back.Wait()
+	})
 }

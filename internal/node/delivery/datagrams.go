@@ -28,12 +28,13 @@ func (d *Service) HandleDatagram(m link.Message) (isOurs bool, err error) {
 	isOurs = true
 	if f.kind == link.KindDone {
 		isOurs = l.takeReply(f, &by)
+		l.repeatDelayed(by.now)
 	} else {
 		err = l.take(f, &by)
 	}
 	l.sendDatagrams()
-	if l.detour != nil {
-		l.startDetour(l.detour)
+	if l.pipe != nil && len(l.pipe.queue) > 0 || l.detour != nil && len(l.detour.queue) > 0 {
+		l.wakeBy(by.now) // The timer unlocks the line, which sends these frames.
 	}
 	return isOurs, err
 }

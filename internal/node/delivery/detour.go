@@ -153,6 +153,9 @@ func (d *Service) HandleDetour(via swim.ID, question []byte) (outcomes []byte, e
 		if !isCall(f.kind) {
 			return l.take(f, &by)
 		}
+		if f.kind != link.KindAgain && f.size() <= l.datagrams.room {
+			l.noteCutOfCaller(by.now)
+		}
 		result, r, err := l.accept(f, &by)
 		if r != nil && r.answer != nil {
 			l.reply(r, r.route)
@@ -162,4 +165,13 @@ func (d *Service) HandleDetour(via swim.ID, question []byte) (outcomes []byte, e
 		return err
 	})
 	return outcomes, err
+}
+
+// noteCutOfCaller notes that a small call has come by the detour. Our own calls then take it
+// without a search, unless the member has lately answered them directly.
+func (l *line) noteCutOfCaller(now swim.Instant) {
+	if now.Sub(l.heard) >= maxProbePause {
+		l.isCut = true
+		l.isMissing = true
+	}
 }

@@ -155,6 +155,7 @@ func (l *line) sweep(now swim.Instant) {
 	isIdle := now.Sub(l.used) >= sweepTime
 	if isIdle {
 		l.spareCalls = nil
+		l.delayed = trimmed(l.delayed)
 		l.receipts = trimmed(l.receipts)
 		l.unacknowledged = trimmed(l.unacknowledged)
 		l.datagrams.queue = trimmed(l.datagrams.queue)

@@ -176,6 +176,7 @@ func (l *line) takeProbeReply(number uint64, by *arrival) bool {
 	}
 	if number == l.lastProbe && by.route.way == byDatagram {
 		l.client.RoundTrips().Note(l.peer, by.now.Sub(l.probed), 1)
+		l.client.Repeats().Answered(l.peer, by.now.Sub(l.probed), false)
 		l.noteOvertaking(by.now)
 	}
 	l.noteWorks(by)

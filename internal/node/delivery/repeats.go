@@ -14,7 +14,8 @@ type repeats struct {
 	unanswered   int // This many copies have had no reply.
 	hasReply     bool
 	isQueued     bool // The latest copy has not left yet.
-	hasStrayCopy bool // A pipe or detour broke while it had a copy, which may arrive much later.
+	isDelayed    bool // The next copy waits for the budget.
+	hasStrayCopy bool // A copy in a pipe or a detour was given up, and may arrive much later.
 	expectsReply bool // The latest copy should get a reply, and has had none.
 
 	route *route // The latest copy took this route, which is nil for a stream.
@@ -91,26 +92,46 @@ func (l *line) repeatAll() {
 
 // repeatOverdue looks after the calls whose pause is over.
 func (l *line) repeatOverdue(now swim.Instant) {
+	l.delayed = l.delayed[:0]
 	for _, c := range l.calls {
 		if !c.isOver && now >= c.due {
 			l.noteMiss(c)
 			c.due = now.Add(l.repeat(c, now))
+		}
+		if c.isDelayed {
+			l.delayed = append(l.delayed, c.number)
 		}
 		l.repeatsDue = min(l.repeatsDue, c.due)
 	}
 	l.repeatsDue = max(l.repeatsDue, now.Add(time.Duration(len(l.calls))*scanTime))
 }
 
+// repeatDelayed sends the copies that wait for the budget, as far as a reply has refilled it.
+func (l *line) repeatDelayed(now swim.Instant) {
+	for ; len(l.delayed) > 0; l.delayed = l.delayed[1:] {
+		c := l.calls[l.delayed[0]]
+		if c == nil || c.isOver || !c.isDelayed {
+			continue
+		}
+		l.repeatAt(c, now.Add(l.repeat(c, now)))
+		if c.isDelayed {
+			return
+		}
+	}
+}
+
 // repeat sends another copy of an overdue call if that can help (rule Q5), and returns when to look
 // at the call again.
 func (l *line) repeat(c *call, now swim.Instant) time.Duration {
-	if c.expectsReply && c.route.isReliable() {
-		return c.firstPause / 2 // The route delivers the copy, or breaks.
-	}
-	if c.expectsReply && c.route != nil && c.route.isBroken {
+	c.isDelayed = false
+	r := l.routeFor(c)
+	if c.expectsReply && c.route != nil && c.route != &l.datagrams {
+		hasDirectWayAgain := c.route.way == byDetour && r != c.route && l.fits(c)
+		if !c.route.isBroken && !hasDirectWayAgain {
+			return c.firstPause / 2 // The route delivers the copy, or breaks.
+		}
 		c.hasStrayCopy = true
 	}
-	r := l.routeFor(c)
 	if c.needsStream && r != nil && r == l.detour && l.givesUpStream(c) {
 		if c.endStream != nil {
 			c.endStream()
@@ -148,6 +169,7 @@ func (l *line) delayOfRepeat(c *call, now swim.Instant) time.Duration {
 	if l.client.Repeats().Allow(l.peer) {
 		return 0
 	}
+	c.isDelayed = true
 	// Thousands of calls may be waiting, so each soon asks less often, and at a random time.
 	pause := max(c.firstPause, min(now.Sub(c.began)/2, maxPause))
 	return pause/2 + rand.N(pause)
@@ -176,6 +198,7 @@ func (l *line) noteReply(c *call, by *arrival) {
 	}
 	l.noteWorks(by)
 	c.hasReply = true
+	c.isDelayed = false
 	c.expectsReply = false
 	c.unanswered--
 }

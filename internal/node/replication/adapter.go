@@ -29,6 +29,8 @@ type Adapter struct {
 	expiry *time.Timer            // The timer drops the roster after rosterLife.
 	period time.Duration
 
+	foundRelay atomic.Pointer[swim.ID] // This is the latest result of FindRelay, or nil.
+
 	mu        sync.Mutex
 	hasEnded  bool
 	newcomers []newcomer // The latest arrival comes last.

@@ -9,20 +9,25 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// randomRelays is how many members FindRelay asks besides the one that the core prefers.
-const randomRelays = 3
+// otherRelays is how many members FindRelay asks besides the one that the core prefers.
+const otherRelays = 4
 
 // CallThrough returns the answer of the member to, which is asked by the member via.
 func (c *Adapter) CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error) {
 	return c.endpoint.CallThrough(ctx, via, to, question, answerSize)
 }
 
-// FindRelay asks a member through the relay that the core prefers and through a few random ones,
-// and returns the first that brings an answer.
+// FindRelay asks a member through the relay that the core prefers, the one that was found last and
+// a few random ones. It returns the first that brings an answer.
 func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte) (swim.ID, bool) {
 	preferred, others := c.relaysFor(to)
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	asked := others[:min(len(others), randomRelays)]
+	if last := c.foundRelay.Load(); last != nil {
+		if i := slices.Index(others, *last); i >= 0 {
+			others[0], others[i] = others[i], others[0]
+		}
+	}
+	asked := others[:min(len(others), otherRelays)]
 	if preferred != (swim.ID{}) {
 		asked = append(asked, preferred)
 	}
@@ -41,6 +46,9 @@ func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte) (s
 	asking.Wait()
 	close(found)
 	via, isFound := <-found
+	if isFound {
+		c.foundRelay.Store(&via)
+	}
 	return via, isFound
 }
 
