@@ -114,8 +114,9 @@ func (f *flow) takeTurn() {
 	if !f.maySend() {
 		return
 	}
-	size, from := longestBurst, f.source.host
-	if from.resources.Rate > 0 || from.network.conditions.SegmentLoss > 0 {
+	size := longestBurst
+	from, to := f.hosts()
+	if from.resources.Rate > 0 || to.resources.DownloadRate > 0 || from.network.conditions.SegmentLoss > 0 {
 		size = SegmentSize
 	}
 	size = min(size, len(f.unsent), max(f.allowed(), 0))
@@ -133,7 +134,11 @@ func (f *flow) transmit(s *segment) {
 	f.lastSent = time.Now()
 	from.network.tracer.add(segmentPacket, from, to, s.data)
 	delay := from.send(to, max((len(s.data)+SegmentSize-1)/SegmentSize, 1), len(s.data))
-	if !from.network.losesSegment(from, to) {
+	arrives := !from.network.losesSegment(from, to)
+	if arrives {
+		delay, arrives = to.download(delay, len(s.data))
+	}
+	if arrives {
 		f.after(delay, func() { f.arrive(s) })
 		return
 	}

@@ -14,7 +14,7 @@ const (
 	SegmentSize = 1400
 	// headerSize is the number of bytes that IP and UDP or TCP add to each packet.
 	headerSize = 40
-	// longestQueue is the delay in an upload beyond which datagrams are dropped.
+	// longestQueue is the delay beyond which an upload drops datagrams, and a download all packets.
 	longestQueue = 300 * time.Millisecond
 )
 
@@ -25,6 +25,8 @@ type Resources struct {
 	Rate int
 	// Backlog is how much of that queue connections fill. A fair queue keeps it near zero.
 	Backlog time.Duration
+	// DownloadRate is like Rate for what arrives. Connections fill that queue until it drops packets.
+	DownloadRate int
 	// Latency is added to each path of the host, in both directions. If both ends have one, the
 	// longer counts.
 	Latency time.Duration
@@ -68,6 +70,8 @@ type Host struct {
 	socket    *Socket   // nil unless a process listens
 	conns     map[*conn]struct{}
 	sent      Traffic
+
+	downloaded time.Time // when the queue of the download is empty
 
 	free      time.Time // when the queue of the upload is empty
 	waiting   []*flow   // the flows that wait for room in that queue, in the order of their turns
@@ -133,7 +137,27 @@ func (h *Host) sendDatagram(to *Host, size int) (time.Duration, bool) {
 		h.count(to, 1, size)
 		return 0, false
 	}
-	return h.send(to, 1, size), !h.network.losesDatagram(h, to)
+	delay := h.send(to, 1, size)
+	if h.network.losesDatagram(h, to) {
+		return delay, false
+	}
+	return to.download(delay, size)
+}
+
+// download takes a packet that reaches the host's download after a delay, and returns after how
+// long it arrives. It reports false if the queue is full.
+func (h *Host) download(delay time.Duration, payload int) (time.Duration, bool) {
+	rate := h.resources.DownloadRate
+	if rate == 0 {
+		return delay, true
+	}
+	wait := max(h.downloaded.Sub(time.Now().Add(delay)), 0)
+	if wait > longestQueue {
+		return delay, false
+	}
+	delay += wait + time.Duration(payload+headerSize)*time.Second/time.Duration(rate)
+	h.downloaded = time.Now().Add(delay)
+	return delay, true
 }
 
 // pump lets the waiting flows send in turn, as long as the queue has room.

@@ -120,6 +120,23 @@ func TestDatagramsAndConnectionsShareTheUpload(t *testing.T) {
 	})
 }
 
+func TestDatagramsAndConnectionsShareTheDownload(t *testing.T) {
+	withPair(t, func(t *testing.T, _ *Network, a, b *Socket) {
+		const packetTime = 10 * time.Millisecond
+		dialled, accepted := connect(t, a, b)
+		b.Host().Limit(Resources{DownloadRate: (SegmentSize + headerSize) * int(time.Second/packetTime)})
+		for range 100 {
+			assert.Must(t, a.WriteTo(make([]byte, SegmentSize), b.LocalAddr()))
+		}
+		took := transfer(t, dialled, accepted, 1000*SegmentSize)
+		queued := int(longestQueue/packetTime) + 1
+		assert.Equal(t, "datagrams that were not dropped", len(b.received), queued)
+		least := time.Duration(queued+1000) * packetTime
+		assert.AtMost(t, "the time of all packets", least, took)
+		assert.AtMost(t, "the time with the repeats of dropped segments", took, least*5/4)
+	})
+}
+
 func TestKilledProcessIsRefusedButAMachineWithoutPowerIsSilent(t *testing.T) {
 	withPair(t, func(t *testing.T, _ *Network, a, b *Socket) {
 		dialled, _ := connect(t, a, b)
