@@ -3,6 +3,7 @@ package selkie
 import (
 	"cmp"
 	"context"
+	"iter"
 	"net/netip"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/storage"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -45,8 +45,8 @@ func (i nodeInsight) CatchUp(ctx context.Context, from ID) error {
 	return i.node.maps.replicated.CatchUp(ctx, from)
 }
 
-func (i nodeInsight) WriteInBatch(name, key string, value []byte) error {
-	return i.node.maps.write(name, key, value, replica.ReservedBurst)
+func (i nodeInsight) WriteBatch(name string, entries iter.Seq2[string, []byte]) (int, error) {
+	return i.node.maps.writeBatch(name, entries)
 }
 
 func (i nodeInsight) AwaitKept(ctx context.Context) error { return i.node.awaitKept(ctx) }

@@ -15,8 +15,9 @@ import (
 // applied, and the error has its index.
 //
 // It returns how many entries were applied, also with an error. The status is 429 if the maps are
-// full or the member has reached its rate of writes; in the second case, send the rest after a
-// pause. If no answer has arrived, more may have been applied than it returns.
+// full, or if the agent has reached its rate of writes while another member is behind; in the
+// second case, send the rest after a pause. If no answer has arrived, more may have been applied
+// than it returns.
 //
 // Unless syncTimeout is zero, it then waits for at most that long as [Client.WriteSync] does.
 func (c *Client) WriteBatch(ctx context.Context, name string, entries []Entry, syncTimeout time.Duration) (applied int, err error) {

@@ -97,9 +97,11 @@ func exportOf(prefix string, count, size int) string {
 
 func TestImportWaitsForTheRateLimit(t *testing.T) {
 	long.Only(t)
-	withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
+	besideSlowMember(t, func(t *testing.T, s *subject, other *selkie.Node) {
 		const count = replica.MaxBurst + 2*replica.MaxRate
-		s.mustRun(exportOf("k", count, 1), "map import m")
+		began := time.Now()
+		s.mustRun(exportOf("k", count, 100), "map import m")
+		assert.AtMost(t, "the time that the rate asks for", 2*time.Second, time.Since(began))
 		assert.Equal(t, "the keys of the other member", other.Maps()["m"], count)
 	})
 }

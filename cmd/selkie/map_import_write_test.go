@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/replica"
 )
 
@@ -73,9 +74,19 @@ func TestInterruptedImportNamesItsWriteAndCanBeRepeated(t *testing.T) {
 	})
 }
 
+// besideSlowMember is withTwoAgents with a third member, whose link holds an import of values of
+// 100 bytes to the rate of writes.
+func besideSlowMember(t *testing.T, test func(t *testing.T, s *subject, other *selkie.Node)) {
+	inCutCluster(t, 3, func(t *testing.T, c cutCluster) {
+		c.mustRun("", "map delete m rate")
+		c.network.Host(c.nodes[2].Self().Addr()).Limit(simnet.Resources{DownloadRate: 1000 * simnet.Kilobit})
+		test(t, c.subject, c.nodes[1])
+	})
+}
+
 func TestLongImportLeavesRoomForAnotherWriter(t *testing.T) {
 	long.Only(t)
-	withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
+	besideSlowMember(t, func(t *testing.T, s *subject, other *selkie.Node) {
 		const count = replica.MaxBurst + 5*replica.MaxRate // This takes longer than importPatience.
 		var writer sync.WaitGroup
 		writer.Go(func() {
@@ -86,7 +97,7 @@ func TestLongImportLeavesRoomForAnotherWriter(t *testing.T) {
 				time.Sleep(10 * time.Millisecond)
 			}
 		})
-		s.mustRun(exportOf("k", count, 1), "map import m")
+		s.mustRun(exportOf("k", count, 100), "map import m")
 		assert.Equal(t, "the keys of the other member", other.Maps()["m"], count)
 		writer.Wait()
 	})

@@ -4,6 +4,7 @@ package insight
 
 import (
 	"context"
+	"iter"
 	"net/netip"
 	"time"
 
@@ -23,9 +24,9 @@ type Node interface {
 	AwaitReport(ctx context.Context, holds func(Report) bool) error
 	// CatchUp copies the entries that the node lacks from another member, and waits for that.
 	CatchUp(ctx context.Context, from swim.ID) error
-	// WriteInBatch writes an entry of a map, but leaves the end of the burst to single writes. It
-	// keeps the value, and deletes the key if that is nil.
-	WriteInBatch(name, key string, value []byte) error
+	// WriteBatch writes entries of a map until one is refused, and returns how many it has written.
+	// It keeps the values, and deletes the keys whose values are nil.
+	WriteBatch(name string, entries iter.Seq2[string, []byte]) (int, error)
 	// AwaitKept waits until another member or the disk has the writes so far.
 	AwaitKept(ctx context.Context) error
 	// Problems returns the node's problems with their causes.

@@ -21,7 +21,7 @@ const (
 	Overhead = 64
 	// MaxEntry is the most room that one write can need.
 	MaxEntry = Overhead + 2*MaxName + MaxValue
-	// MaxRate is how often a member may write in a second.
+	// MaxRate is how often a member may write in a second, except with InConfirmedBatch.
 	MaxRate = 2000
 	// MaxBurst is how often it may write at once.
 	MaxBurst = 10_000
@@ -142,6 +142,33 @@ func (a *accounts) checkCeiling(e, before *Entry) error {
 		return beyond(ErrFull, "the maps and deletions would take", all, Ceiling)
 	}
 	return nil
+}
+
+// A Pace says how the limit on the rate applies to a write.
+type Pace uint8
+
+const (
+	// Single is a write that may use the whole burst.
+	Single Pace = iota
+	// InBatch is a write that leaves ReservedBurst to single ones.
+	InBatch
+	// InConfirmedBatch is like InBatch, but goes beyond the rate instead of being refused. The
+	// caller knows that the other members keep up.
+	InConfirmedBatch
+)
+
+// admitWrite reports whether a write may happen now.
+func (r *rate) admitWrite(now time.Time, pace Pace) bool {
+	reserved := float64(ReservedBurst)
+	if pace == Single {
+		reserved = 0
+	}
+	r.refill(now, MaxRate, MaxBurst)
+	if r.left < 1+reserved {
+		return pace == InConfirmedBatch
+	}
+	r.left--
+	return true
 }
 
 // A rate limits how much may happen in a second.

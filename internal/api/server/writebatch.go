@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"iter"
 	"net/http"
 	"strings"
 
@@ -54,16 +55,26 @@ func (s *Server) writeBatch(ctx context.Context, name string, req api.BatchReque
 	}
 	defer cancel()
 	name = strings.Clone(name) // The entries would otherwise keep the whole request line.
-	for i, e := range req.Entries {
-		var value []byte
-		if !e.Deleted {
-			value = append([]byte{}, e.Value...)
-		}
-		if err := s.insight.WriteInBatch(name, e.Key, value); err != nil {
-			return i, s.refuseRest(ctx, i, err)
+	applied, err = s.insight.WriteBatch(name, keysAndValues(req.Entries))
+	if err != nil {
+		return applied, s.refuseRest(ctx, applied, err)
+	}
+	return applied, s.awaitWrites(ctx, req.Sync)
+}
+
+// keysAndValues returns the key of each write with a copy of its value, or with nil for a deletion.
+func keysAndValues(writes []api.WriteRequest) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for _, w := range writes {
+			var value []byte
+			if !w.Deleted {
+				value = append([]byte{}, w.Value...)
+			}
+			if !yield(w.Key, value) {
+				return
+			}
 		}
 	}
-	return len(req.Entries), s.awaitWrites(ctx, req.Sync)
 }
 
 // refuseRest returns the error for a batch of which only some entries were applied. A client

@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestBatchIsAppliedInOrderOrRefusedAsAWhole(t *testing.T) {
@@ -41,17 +42,26 @@ func TestBatchIsAppliedInOrderOrRefusedAsAWhole(t *testing.T) {
 }
 
 func TestBatchLeavesTheEndOfTheBurstToSingleWrites(t *testing.T) {
-	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
-		write := func(count int) {
-			for range count {
-				assert.Must(t, n.Map("other").Set("k", nil))
+	for size, want := range map[int]struct {
+		answer string
+		keys   int
+	}{
+		100: {`429 "applied":2}`, 2}, // The other member lacks too much for the batch to exceed the rate.
+		0:   {`200 {"applied":3}`, 3},
+	} {
+		nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+			n := nodes[0]
+			write := func(count int) {
+				for range count {
+					assert.Must(t, n.Map("other").Set("k", make([]byte, size)))
+				}
 			}
-		}
-		write(replica.MaxBurst - 1002)
-		wantAnswers(t, New(n, Config{}), [][2]string{
-			{`POST maps/m/batch {"entries":[{"key":"a"},{"key":"b"},{"key":"c"}]}`, `429 "applied":2}`},
+			write(replica.MaxBurst - 1002)
+			wantAnswers(t, New(n, Config{}), [][2]string{
+				{`POST maps/m/batch {"entries":[{"key":"a"},{"key":"b"},{"key":"c"}]}`, want.answer},
+			})
+			assert.Equal(t, "the keys", n.Maps()["m"], want.keys)
+			write(1000)
 		})
-		assert.Equal(t, "the keys", n.Maps()["m"], 2)
-		write(1000)
-	})
+	}
 }
