@@ -82,6 +82,43 @@ func TestWatchFlushesOnceForAllPendingEntries(t *testing.T) {
 	})
 }
 
+func TestStreamsShareTheLineOfABatch(t *testing.T) {
+	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+		assert.Must(t, n.WaitReady(t.Context()))
+		watched := insight.WatchesOf(n.Map("m"), nil).(watchable)
+		var got [3][]*mapBatch
+		for i := range got {
+			go func() {
+				for batches := range watched.WatchBatches(t.Context()) {
+					got[i] = append(got[i], batches...)
+				}
+			}()
+		}
+		synctest.Wait()
+		wantAnswers(t, New(n, Config{}), [][2]string{
+			{`POST maps/m/batch {"entries":[{"key":"b"},{"key":"a"}]}`, `200 {"applied":2}`},
+		})
+		synctest.Wait()
+		assert.Must(t, n.Map("m").Delete("a"))
+		assert.Must(t, n.Close())
+		synctest.Wait()
+
+		const want = `{"snapshot":true,"entries":[]}
+{"snapshot":false,"entries":[{"key":"b","value_text":""},{"key":"a","value_text":""}]}
+{"snapshot":false,"entries":[{"key":"a","deleted":true}]}
+`
+		for _, batches := range got {
+			w := httptest.NewRecorder()
+			for i, batch := range batches {
+				assert.Must(t, sendBatch(newStream(w, "application/jsonl"), batch, i == 0))
+			}
+			assert.Equal(t, "the stream", w.Body.String(), want)
+			first, own := got[0][1].Encoded(encodeChanges), batches[1].Encoded(encodeChanges)
+			assert.Equal(t, "the line is that of the first stream", &own[0] == &first[0], true)
+		}
+	})
+}
+
 func liveHeap() int {
 	runtime.GC()
 	runtime.GC() // The second collection empties the pools.
