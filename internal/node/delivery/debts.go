@@ -76,7 +76,7 @@ func isBulk(answer *[]byte) bool { return len(*answer) > 1<<10 }
 // oweAnswer keeps the answer to a request.
 func (l *line) oweAnswer(r *Request, answer *[]byte) {
 	r.answer = answer
-	r.heard = l.env.Clock() // The caller has quietTime to confirm it.
+	r.isAnswerFresh = true
 	l.unansweredRequests--
 	l.debts.unanswered.Add(-1)
 	l.countAnswer(answer, 1)
@@ -158,12 +158,12 @@ func (l *line) quietAt() (quiet swim.Instant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range l.served {
-		heard := r.heard
-		if r.downloads > 0 {
-			heard = l.env.Clock()
+		if r.downloads > 0 || r.isAnswerFresh {
+			r.heard = l.env.Clock()
+			r.isAnswerFresh = false
 		}
 		if r.answer != nil {
-			quiet = max(quiet, heard.Add(quietTime))
+			quiet = max(quiet, r.heard.Add(quietTime))
 		}
 	}
 	return quiet

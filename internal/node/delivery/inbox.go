@@ -23,7 +23,9 @@ type Inbox struct {
 	direct              []waitingMessage
 	broadcasts          []waitingMessage
 	all                 share // of direct
-	shares              map[swim.Addr]share
+	shares              map[swim.Addr]*share
+	latestSender        swim.Addr
+	latestShare         *share // This spares most messages the lookup in shares.
 	receivers           int
 	gap                 *time.Timer // The timer starts when a call of Receive ends.
 	lastTaken, lastLate swim.Instant
@@ -33,6 +35,7 @@ type Inbox struct {
 
 type waitingMessage struct {
 	Message
+	share  *share // This is the share of the sender, or nil for a broadcast.
 	number uint64
 	since  swim.Instant
 }
@@ -40,11 +43,14 @@ type waitingMessage struct {
 // A share is how much room some messages take.
 type share struct{ count, bytes int }
 
+// spareShares is about how many empty shares an inbox keeps.
+const spareShares = 16
+
 // maxWaitingBytes is how many bytes of direct messages may wait before more are refused.
 const maxWaitingBytes = 16 << 20
 
 func newWaitingMessages(most int) *Inbox {
-	return &Inbox{most: most, made: time.Now(), more: make(chan struct{}, 1), shares: make(map[swim.Addr]share)}
+	return &Inbox{most: most, made: time.Now(), more: make(chan struct{}, 1), shares: make(map[swim.Addr]*share)}
 }
 
 // clock returns the time, which costs half as much as time.Now. It begins long after the instant 0.
@@ -57,7 +63,7 @@ func (w *Inbox) add(m Message) outcome {
 	if m.Kind == KindBroadcast {
 		return w.addBroadcast(m)
 	}
-	theirs := w.shares[m.From.Addr()]
+	theirs := w.shareOf(m.From.Addr())
 	switch {
 	case !w.wanted.Load():
 		return outcomeUnwanted
@@ -68,8 +74,10 @@ func (w *Inbox) add(m Message) outcome {
 		w.lostDirect++ // a member takes at most as much as it leaves to others
 		return outcomeFull
 	}
-	w.direct = append(w.direct, w.arrive(m))
-	w.account(m, 1)
+	waiting := w.arrive(m)
+	waiting.share = theirs
+	w.direct = append(w.direct, waiting)
+	w.account(&waiting, 1)
 	return outcomeTaken
 }
 
@@ -100,33 +108,47 @@ func (w *Inbox) addBroadcast(m Message) outcome {
 func (w *Inbox) arrive(m Message) waitingMessage {
 	w.arrived++
 	chans.Signal(w.more)
-	return waitingMessage{m, w.arrived, w.clock()}
+	return waitingMessage{Message: m, number: w.arrived, since: w.clock()}
 }
 
 // account changes the shares by a message that comes (1) or goes (-1). The mutex is held.
-func (w *Inbox) account(m Message, sign int) {
-	from := m.From.Addr()
-	theirs := w.shares[from]
-	for _, s := range []*share{&w.all, &theirs} {
+func (w *Inbox) account(m *waitingMessage, sign int) {
+	for _, s := range []*share{&w.all, m.share} {
 		s.count += sign
 		s.bytes += sign * len(m.Payload)
 	}
-	if w.shares[from] = theirs; theirs.count == 0 {
-		delete(w.shares, from)
+}
+
+// shareOf returns the share of a sender. The mutex is held.
+func (w *Inbox) shareOf(from swim.Addr) *share {
+	if w.latestShare != nil && w.latestSender == from {
+		return w.latestShare
 	}
+	s := w.shares[from]
+	if s == nil {
+		if len(w.shares) > 2*len(w.direct)+spareShares {
+			maps.DeleteFunc(w.shares, func(_ swim.Addr, s *share) bool { return s.count == 0 })
+		}
+		s = new(share)
+		w.shares[from] = s
+	}
+	w.latestSender = from
+	w.latestShare = s
+	return s
 }
 
 // next waits for the next message, until one of the channels is closed.
 func (w *Inbox) next(done, closed <-chan struct{}) (m Message, ok bool) {
-	w.wanted.Store(true)
+	if !w.wanted.Load() {
+		w.wanted.Store(true)
+	}
 	for {
-		select {
-		case <-done:
+		if chans.IsClosed(done) {
 			chans.Signal(w.more) // We may have been woken instead of another receiver.
 			return m, false
-		case <-closed:
+		}
+		if chans.IsClosed(closed) {
 			return m, false
-		default:
 		}
 		if m, ok = w.first(); ok {
 			return m, true
@@ -151,15 +173,15 @@ func (w *Inbox) first() (m Message, ok bool) {
 		return m, false
 	}
 	m = (*from)[0].Message
+	if m.Kind != KindBroadcast {
+		w.account(&(*from)[0], -1)
+		w.lastTaken = w.clock()
+	}
 	(*from)[0] = waitingMessage{}
 	if len(*from) == 1 {
 		*from = (*from)[:0] // The next message takes the same place.
 	} else {
 		*from = (*from)[1:]
-	}
-	if m.Kind != KindBroadcast {
-		w.account(m, -1)
-		w.lastTaken = w.clock()
 	}
 	if len(w.direct)+len(w.broadcasts) > 0 {
 		chans.Signal(w.more)
@@ -185,8 +207,14 @@ func (w *Inbox) check() error {
 		shares[m.From.Addr()] = share{s.count + 1, s.bytes + len(m.Payload)}
 		all = share{all.count + 1, all.bytes + len(m.Payload)}
 	}
-	if all != w.all || !maps.Equal(shares, w.shares) || max(len(w.direct), len(w.broadcasts)) > w.most {
-		return loop.Violation("%d broadcasts and the messages %v wait, counted as %v, in all %v", len(w.broadcasts), shares, w.shares, w.all)
+	counted := make(map[swim.Addr]share)
+	for from, s := range w.shares {
+		if *s != (share{}) {
+			counted[from] = *s
+		}
+	}
+	if all != w.all || !maps.Equal(shares, counted) || max(len(w.direct), len(w.broadcasts)) > w.most {
+		return loop.Violation("%d broadcasts and the messages %v wait, counted as %v, in all %v", len(w.broadcasts), shares, counted, w.all)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 // mutex unless they say otherwise. Nobody waits for the loop while holding it.
 type line struct {
 	*Service
+	at swim.Addr
 	mu sync.Mutex
 
 	// The loop sets these fields.
@@ -43,7 +44,7 @@ const sweepTime = time.Second
 
 func newLine(d *Service, id swim.ID) *line {
 	return &line{
-		Service: d, peer: id, used: d.env.Clock(),
+		Service: d, at: id.Addr(), peer: id, used: d.env.Clock(),
 		outgoing:  outgoing{lastMessage: rand.Uint64(), lastRequest: rand.Uint64()},
 		path:      path{lastProbe: rand.Uint64()},
 		datagrams: route{way: byDatagram},

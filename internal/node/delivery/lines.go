@@ -17,9 +17,10 @@ import (
 
 // lines is the table of a service's lines. Only the loop adds and removes lines.
 type lines struct {
-	mu    sync.RWMutex
-	all   map[swim.Addr]*line
-	count atomic.Int32 // The count equals len(all).
+	mu     sync.RWMutex
+	all    map[swim.Addr]*line
+	count  atomic.Int32         // The count equals len(all).
+	latest atomic.Pointer[line] // This line was found last, and may be nil.
 	// version rises whenever the core's members or its own record change. A line that the loop has
 	// checked at the present version needs no further check.
 	version atomic.Uint64
@@ -35,9 +36,14 @@ const (
 )
 
 func (ls *lines) find(at swim.Addr) *line {
+	if l := ls.latest.Load(); l != nil && l.at == at {
+		return l
+	}
 	ls.mu.RLock()
 	defer ls.mu.RUnlock()
-	return ls.all[at]
+	l := ls.all[at]
+	ls.latest.Store(l)
+	return l
 }
 
 func (ls *lines) list() []*line {
@@ -52,6 +58,7 @@ func (ls *lines) put(at swim.Addr, l *line) {
 	defer ls.mu.Unlock()
 	if l == nil {
 		delete(ls.all, at)
+		ls.latest.Store(nil)
 	} else {
 		ls.all[at] = l
 	}
@@ -208,12 +215,11 @@ func (d *Service) Upkeep(time.Time) {
 	isCrowded := len(all) > d.cfg.Loop.Core().NumActive()+maxFormerLines
 	for _, l := range all {
 		l.mu.Lock()
-		at := l.peer.Addr()
 		isOld := d.env.Clock().Sub(l.used) > lineTime
-		isFormer := !l.isSelf() && !d.cfg.Loop.IsActiveAt(at)
+		isFormer := !l.isSelf() && !d.cfg.Loop.IsActiveAt(l.at)
 		if len(l.calls)+len(l.served) == 0 && (isOld || isCrowded && isFormer) {
 			l.checked = 0
-			d.lines.put(at, nil)
+			d.lines.put(l.at, nil)
 		}
 		l.mu.Unlock()
 	}

@@ -55,7 +55,7 @@ func (w *Inbox) refuseUnwanted() {
 		w.wanted.Store(false)
 		w.direct = slices.DeleteFunc(w.direct, func(m waitingMessage) bool {
 			if m.Request != nil {
-				w.account(m.Message, -1)
+				w.account(&m, -1)
 				refused = append(refused, m.Message)
 			}
 			return m.Request != nil

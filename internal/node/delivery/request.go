@@ -24,12 +24,13 @@ type Request struct {
 	hasEnded atomic.Bool  // The caller no longer waits.
 
 	// The mutex of the line guards the other fields.
-	isAnswered  bool
-	isConfirmed bool  // A reply has left on the request's route.
-	downloads   int32 // This many streams are carrying the answer, or wait for it.
-	heard       swim.Instant
-	answer      *[]byte       // The answer comes from answerMemory, and begins with its kind.
-	answered    chan struct{} // A stream waits for the answer, unless this is nil.
+	isAnswered    bool
+	isAnswerFresh bool  // The answer was given after heard, and has not left yet.
+	isConfirmed   bool  // A reply has left on the request's route.
+	downloads     int32 // This many streams are carrying the answer, or wait for it.
+	heard         swim.Instant
+	answer        *[]byte       // The answer comes from answerMemory, and begins with its kind.
+	answered      chan struct{} // A stream waits for the answer, unless this is nil.
 
 	route    *route // The caller has last asked this way.
 	queuedOn *route // A reply waits in the queue of this route, which may be nil.
@@ -143,7 +144,11 @@ func keepAnswer(kind byte, answer []byte) *[]byte {
 }
 
 // outcomeFor returns the reply that is about to leave on a route. The mutex of the line is held.
-func (r *Request) outcomeFor(on *route) (outcome, []byte) {
+func (r *Request) outcomeFor(on *route, now swim.Instant) (outcome, []byte) {
+	if r.isAnswerFresh { // The caller has quietTime to confirm the answer.
+		r.isAnswerFresh = false
+		r.heard = now
+	}
 	if r.queuedOn == on {
 		r.queuedOn = nil
 	}

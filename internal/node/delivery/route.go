@@ -149,7 +149,7 @@ func (l *line) frameOf(s step, r *route, now swim.Instant) (frame, bool) {
 	case s.request != nil && s.request.hasEnded.Load():
 		return frame{}, false
 	case s.request != nil:
-		s.result, answer = s.request.outcomeFor(r)
+		s.result, answer = s.request.outcomeFor(r, now)
 	}
 	l.scratch = append(l.scratch[:0], byte(s.result))
 	return frame{kind: link.KindDone, number: s.number, head: l.scratch, rest: answer}, true

@@ -176,7 +176,7 @@ func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
 func TestAnswerMayFillItsRoom(t *testing.T) {
 	for room, want := range map[int]outcome{outcomeSize: outcomeLarge, outcomeSize + 1: outcomeAnswered} {
 		r := &Request{answer: keepAnswer(answerGiven, nil)}
-		got, _ := r.outcomeFor(&route{room: room})
+		got, _ := r.outcomeFor(&route{room: room}, 0)
 		assert.Equal(t, fmt.Sprint("room ", room), got, want)
 	}
 }

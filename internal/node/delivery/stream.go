@@ -116,7 +116,7 @@ func (d *Service) AnswerStream(m link.Message, transit time.Duration, mayWait bo
 	if r.answer == nil && r.answered == nil && f.kind != link.KindAgain && mayWait {
 		l.awaitAnswer(r)
 	}
-	result, answer := r.outcomeFor(&streams)
+	result, answer := r.outcomeFor(&streams, by.now)
 	l.unlock()
 	err = write(appendOutcome(nil, f.number, result), answer)
 	l.mu.Lock()
