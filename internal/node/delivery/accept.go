@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -27,11 +28,15 @@ type incoming struct {
 // datagram.
 const acknowledgeAfter = 5 * time.Millisecond
 
+// queueWait is how long a batch in a pipe waits for room in an inbox.
+const queueWait = time.Millisecond
+
 // An arrival says how and when some frames have come.
 type arrival struct {
-	route   *route
-	now     swim.Instant
-	transit time.Duration // The frames took this long from their first byte to their last.
+	route     *route
+	now       swim.Instant
+	transit   time.Duration // The frames took this long from their first byte to their last.
+	hasWaited bool          // They have waited for room in an inbox.
 }
 
 func (l *line) arrive(r *route) arrival { return arrival{route: r, now: l.env.Clock()} }
@@ -52,6 +57,8 @@ func (l *line) takeCall(f frame, by *arrival) error {
 	switch {
 	case err != nil:
 		return err
+	case result == outcomeLater && by.route.way == byPipe && !by.hasWaited:
+		return l.takeAfterWait(f, by)
 	case r == nil:
 		l.enqueue(by.route, step{number: f.number, result: result})
 	case isKnown:
@@ -61,6 +68,21 @@ func (l *line) takeCall(f frame, by *arrival) error {
 		l.wakeBy(by.now.Add(acknowledgeAfter))
 	}
 	return nil
+}
+
+// takeAfterWait handles a copy from a pipe again after queueWait. A batch can fill an inbox faster
+// than its receiver empties it, and waiting once costs less than a repeat of all its further calls.
+// It releases the mutex meanwhile.
+func (l *line) takeAfterWait(f frame, by *arrival) error {
+	from := l.peer
+	l.unlock()
+	time.Sleep(queueWait)
+	l.mu.Lock()
+	if l.peer != from {
+		return peer.ErrNotMember
+	}
+	by.hasWaited = true
+	return l.takeCall(f, by)
 }
 
 // accept returns the outcome of a copy of a call, and hands the call to the application if it is

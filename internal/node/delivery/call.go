@@ -239,8 +239,6 @@ func (l *line) takeReply(f frame, by *arrival) bool {
 		c.finish(nil, c.refusal)
 	case result == outcomeGone:
 		c.finish(nil, mayHaveArrived(result.err(l.peer)))
-	case result == outcomeLater && by.route.way == byPipe && by.now.Sub(c.began) < l.pause:
-		l.repeatAt(c, by.now.Add(l.pause/16)) // The queue of a busy neighbour usually moves fast.
 	case result == outcomeLarge, result == outcomeLater:
 	case result == outcomeUnwanted && by.now.Sub(c.began) < startTime:
 	case result.isRefusal() && c.stage != delivering: // The member has accepted another copy.
