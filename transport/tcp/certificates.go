@@ -109,7 +109,7 @@ func (c *certificates) call(to *conn, protocol string) error {
 	cfg.InsecureSkipVerify = true
 	cfg.VerifyConnection = nil
 	cfg.VerifyPeerCertificate = nil
-	secure := tls.Client(to.Conn, cfg)
+	secure := tls.Client(to.gather(to.Conn), cfg)
 	switch err := secure.Handshake(); {
 	case alertOf(err) == "tls: no application protocol":
 		return errWebServer
@@ -134,7 +134,7 @@ func (c *certificates) call(to *conn, protocol string) error {
 func (c *certificates) answer(from *conn, socket net.Conn) (protocol string, err error) {
 	var s *settings
 	var own *credential
-	secure := tls.Server(socket, &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	secure := tls.Server(from.gather(socket), &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !isMemberHello(hello) {
 			return nil, errProtocol
 		}

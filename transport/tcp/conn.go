@@ -16,11 +16,12 @@ import (
 type conn struct {
 	net.Conn // the socket, or TLS over it; set by the handshake
 
-	socket net.Conn
-	remote netip.AddrPort // without a port if it has called us
-	pass   atomic.Pointer[pass]
-	closed chan struct{}
-	close  func()
+	socket   net.Conn
+	gatherer *gatherer      // The gatherer is nil without a handshake of our own.
+	remote   netip.AddrPort // without a port if it has called us
+	pass     atomic.Pointer[pass]
+	closed   chan struct{}
+	close    func()
 
 	isRenewal bool // it was dialled to replace a connection that has an older certificate of ours
 }
