@@ -16,7 +16,7 @@ func (d *Service) HandleDatagram(m link.Message) (isOurs bool, err error) {
 		var result outcome
 		l, result, err = d.meet(m)
 		if l == nil && err == nil {
-			d.client.Send(link.KindDone, m.From, appendOutcome(nil, f.number, result))
+			d.client.Send(link.KindDone, m.From, encodeOutcome(f.number, result))
 		}
 	}
 	if l == nil {

@@ -116,9 +116,9 @@ const outcomeSize = 8 + 1
 // anyRoom is how much room a stream has for an answer.
 const anyRoom = math.MaxInt
 
-// appendOutcome appends the encoding of an outcome, up to its answer.
-func appendOutcome(b []byte, number uint64, result outcome) []byte {
-	return append(binary.BigEndian.AppendUint64(b, number), byte(result))
+// encodeOutcome returns the encoding of an outcome, up to its answer.
+func encodeOutcome(number uint64, result outcome) []byte {
+	return append(binary.BigEndian.AppendUint64(make([]byte, 0, outcomeSize), number), byte(result))
 }
 
 // readOutcome parses an outcome without its number.

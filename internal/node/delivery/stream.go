@@ -100,7 +100,7 @@ func (d *Service) AnswerStream(m link.Message, transit time.Duration, mayWait bo
 		return err
 	}
 	if l == nil {
-		return write(appendOutcome(nil, f.number, result), nil)
+		return write(encodeOutcome(f.number, result), nil)
 	}
 	by := l.arrive(&streams)
 	by.transit = transit
@@ -110,7 +110,7 @@ func (d *Service) AnswerStream(m link.Message, transit time.Duration, mayWait bo
 		if err != nil {
 			return err
 		}
-		return write(appendOutcome(nil, f.number, result), nil)
+		return write(encodeOutcome(f.number, result), nil)
 	}
 	r.downloads++
 	if r.answer == nil && r.answered == nil && f.kind != link.KindAgain && mayWait {
@@ -118,7 +118,7 @@ func (d *Service) AnswerStream(m link.Message, transit time.Duration, mayWait bo
 	}
 	result, answer := r.outcomeFor(&streams, by.now)
 	l.unlock()
-	err = write(appendOutcome(nil, f.number, result), answer)
+	err = write(encodeOutcome(f.number, result), answer)
 	l.mu.Lock()
 	defer l.unlock()
 	r.downloads--

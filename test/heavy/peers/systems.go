@@ -227,7 +227,7 @@ func dialHTTP(at string) call {
 			return nil, err
 		}
 		_, err = io.ReadFull(response.Body, answer)
-		io.Copy(io.Discard, response.Body)
-		return answer, errors.Join(err, response.Body.Close())
+		_, restErr := io.Copy(io.Discard, response.Body) // The connection is kept only after the end.
+		return answer, errors.Join(err, restErr, response.Body.Close())
 	}
 }
