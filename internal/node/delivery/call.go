@@ -40,6 +40,7 @@ type call struct {
 	repeats
 
 	needsStream bool   // The caller's goroutine is to send a copy over a stream, or is doing so.
+	isOnStream  bool   // That stream has its turn.
 	endStream   func() // This gives that stream up. It is nil while there is none.
 
 	isOver bool

@@ -143,3 +143,14 @@ func TestCallsInBothDirectionsLeaveTheDetour(t *testing.T) {
 		back.Wait()
 	})
 }
+
+func TestCallsLeaveTheirOpenStreamsIfOnlyTCPIsCut(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		time.AfterFunc(time.Second, func() { w.cut(simnet.TCP, between) })
+		w.runWhole(load{
+			rate: 200, size: 40_000, handler: 40 * time.Millisecond,
+			lasts: 2 * time.Second, timeout: 8 * time.Second,
+		})
+	})
+}

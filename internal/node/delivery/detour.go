@@ -24,6 +24,10 @@ type detours struct {
 	detour *route // The detour is nil unless one has worked lately, in either direction.
 	isCut  bool   // All our calls take the detour, because no direct way is answered.
 
+	// detourTimeouts counts the detours that were given up since a large batch passed in its usual
+	// time. Each doubles the time for the next one, which may merely be slow.
+	detourTimeouts int
+
 	isSearching bool
 	searchDue   swim.Instant
 	searchPause time.Duration
@@ -36,6 +40,9 @@ const (
 	detourRoom = rpc.MaxSize - 1024
 	// maxDetourSenders is how many batches may be on their way through a third member.
 	maxDetourSenders = 4
+	// A batch usually passes within detourTime and the time that its bytes take at detourRate.
+	detourTime, detourRate = 2 * time.Second, 256 << 10
+	maxDetourTimeouts      = 6
 	// maxSearchPause is the longest time between two searches on a short path.
 	maxSearchPause = 4 * time.Second
 )
@@ -51,6 +58,10 @@ func (l *line) searchDetour(now swim.Instant) {
 	l.isSearching = true
 	to, timeout := l.peer, l.searchPause
 	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
+	if l.lacksStreams || l.detourTimeouts > 0 { // The relay must show that its streams work too.
+		padding := make([]byte, l.datagrams.room/numberSize*numberSize)
+		question = frame{kind: link.KindReceipt, rest: padding}.appendTo(question)
+	}
 	l.cfg.Go(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -113,11 +124,21 @@ func (l *line) sendAround(ctx context.Context, r *route) {
 		l.startDetour(r)
 	}
 	via, to := r.via, l.peer
+	began := l.env.Clock()
+	usual := max(detourTime, 16*l.pause) + time.Duration(len(question))*time.Second/detourRate
+	ctx, cancel := context.WithTimeout(ctx, usual<<l.detourTimeouts)
+	defer cancel()
 	l.unlock()
 	outcomes, err := l.cfg.Relays.CallThrough(ctx, via, to, question, count*outcomeFrameSize)
 	l.mu.Lock()
+	if err != nil && ctx.Err() != nil && !r.isBroken {
+		l.detourTimeouts = min(l.detourTimeouts+1, maxDetourTimeouts)
+	}
 	if err == nil {
 		by := l.arrive(r)
+		if by.now.Sub(began) < usual && len(question) > l.datagrams.room {
+			l.detourTimeouts = 0
+		}
 		err = eachFrame(outcomes, func(f frame) error {
 			l.takeReply(f, &by)
 			return nil
@@ -144,12 +165,12 @@ func (d *Service) HandleDetour(via swim.ID, question []byte) (outcomes []byte, e
 		return nil, cmp.Or(err, peer.ErrNotMember)
 	}
 	defer l.unlock()
-	if len(frames) == 0 {
-		return nil, nil // The batch belongs to a search.
-	}
-	l.setDetour(via)
-	by := l.arrive(l.detour)
 	err = eachFrame(frames, func(f frame) error {
+		if f.kind == link.KindReceipt { // A search has only these, and must not move the detour.
+			return l.takeReceipts(f)
+		}
+		l.setDetour(via)
+		by := l.arrive(l.detour)
 		if !isCall(f.kind) {
 			return l.take(f, &by)
 		}

@@ -1,10 +1,8 @@
 package delivery
 
 import (
-	"context"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -22,11 +20,7 @@ type path struct {
 	lastProbe    uint64       // This is the number of the latest probe.
 	probed       swim.Instant // It was sent at this time.
 
-	lacksDatagrams  bool // Streams are answered, and datagrams are not.
-	lacksStreams    bool // Neither the stream of a call nor that of a probe has got through.
-	isProbingStream bool
-	streamHeard     swim.Instant // The latest reply in a stream or a pipe arrived at this time.
-
+	streamProbing
 	pipes
 	detours
 }
@@ -87,7 +81,7 @@ func (l *line) noteCall(now swim.Instant) {
 		l.schedule(&l.probeDue, l.probed.Add(l.probePause()))
 	}
 	if l.lacksStreams {
-		l.probeStream()
+		l.probeStream(now)
 	}
 }
 
@@ -121,7 +115,7 @@ func (l *line) noteWorks(by *arrival) {
 	if way == byDatagram {
 		l.lacksDatagrams = false
 	} else {
-		l.lacksStreams = false
+		l.noteStreamsWork()
 		l.streamHeard = by.now
 	}
 }
@@ -154,7 +148,7 @@ func (l *line) probe(now swim.Instant) {
 		l.silentProbes++
 	}
 	if l.silentProbes >= streamProbes && l.client.HasSecondWay() {
-		l.probeStream()
+		l.probeStream(now)
 	}
 	if l.silentProbes >= cutProbes && !l.isCut {
 		l.searchDetour(now)
@@ -183,77 +177,6 @@ func (l *line) takeProbeReply(number uint64, by *arrival) bool {
 	return true
 }
 
-// probeStream sends a probe over a stream in the background, unless one is under way.
-func (l *line) probeStream() {
-	if l.isProbingStream {
-		return
-	}
-	l.isProbingStream = true
-	to := l.peer
-	timeout := max(2*l.roundTrip(), 2*l.client.RoundTrips().StreamTime(to))
-	question := link.Question{
-		Head:    l.appendMessage(nil, frame{kind: link.KindAgain, number: l.lastProbe}),
-		Opening: timeout, Silence: timeout,
-	}
-	l.cfg.Go(func(ctx context.Context) {
-		began := l.env.Clock()
-		err := l.client.Streams().Ask(ctx, to, question, func(link.Message) error { return nil })
-		if err != nil { // A port that refuses at once is not tried more often than a silent one.
-			_ = chans.Sleep(ctx, began.Add(timeout).Sub(l.env.Clock()))
-		}
-		l.mu.Lock()
-		defer l.unlock()
-		l.isProbingStream = false
-		if l.peer == to {
-			l.takeStreamProbe(err == nil, began)
-		}
-	})
-}
-
-// takeStreamProbe compares the result of a probe over a stream with what has arrived since it
-// began. If only streams are answered, small calls take those or a pipe (rule Q7). If only
-// datagrams are, large calls need a detour.
-func (l *line) takeStreamProbe(isAnswered bool, began swim.Instant) {
-	now := l.env.Clock()
-	switch {
-	case isAnswered && l.isMissing && l.heard < began:
-		l.noteWorks(&arrival{route: &streams, now: now})
-		l.lacksDatagrams = true
-		l.dialPipe(now)
-		l.repeatAll()
-	case isAnswered:
-		l.lacksStreams = false
-	case l.streamHeard < began && l.hasUnconnectedCall():
-		l.lacksStreams = true
-		l.searchDetour(now)
-	}
-}
-
-func (l *line) hasUnconnectedCall() bool {
-	for _, c := range l.calls {
-		if c.isUnconnected {
-			return true
-		}
-	}
-	return false
-}
-
-// noteUnconnected tests the streams, because that of a call has not connected. One lost packet can
-// cause that. It runs without the mutex.
-func (l *line) noteUnconnected(number uint64) {
-	l.mu.Lock()
-	defer l.unlock()
-	if c := l.calls[number]; c != nil {
-		c.isUnconnected = true
-		l.probeStream()
-	}
-}
-
-// givesUpStream reports whether the stream of a call should give way to the detour.
-func (l *line) givesUpStream(c *call) bool {
-	return l.silentProbes >= hopelessProbes || l.lacksStreams && (c.isUnconnected || c.copies == 0)
-}
-
 // forgetPath forgets what is known about the ways to a member that is gone.
 func (l *line) forgetPath() {
 	l.dropRoute(l.pipe)
@@ -261,6 +184,6 @@ func (l *line) forgetPath() {
 	l.isMissing = false
 	l.silentProbes = 0
 	l.lacksDatagrams = false
-	l.lacksStreams = false
+	l.noteStreamsWork()
 	l.probeDue = loop.Never
 }

@@ -29,7 +29,9 @@ type repeats struct {
 	firstPause time.Duration
 
 	streamFailures int
-	isUnconnected  bool // A stream of the call has failed to connect in time.
+	// Once a stream of the call has been stuck, it is given up after patience failed probes over
+	// other streams. The value is 0 before that.
+	patience int
 }
 
 const (
@@ -131,6 +133,9 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 			return c.firstPause / 2 // The route delivers the copy, or breaks.
 		}
 		c.hasStrayCopy = true
+	}
+	if c.needsStream && (c.patience > 0 || l.lacksStreams) {
+		l.probeStream(now)
 	}
 	if c.needsStream && r != nil && r == l.detour && l.givesUpStream(c) {
 		if c.endStream != nil {

@@ -32,7 +32,9 @@ func (l *line) stream(ctx context.Context, c *call) {
 	stage := c.stage
 	var err error
 	if ctx.Err() == nil {
+		c.isOnStream = true
 		err = l.ask(ctx, c)
+		c.isOnStream = false
 	}
 	l.turns.end(turn, err != nil)
 	c.endStream = nil
@@ -61,7 +63,7 @@ func (l *line) ask(ctx context.Context, c *call) error {
 	question := link.Question{
 		Head: l.appendMessage(make([]byte, 0, MaxOverhead), f), Payload: f.rest,
 		Opening: timeout, Silence: timeout, HasData: c.stage != fetching,
-		Unconnected: func() { l.noteUnconnected(f.number) },
+		Stuck: func(isConnected bool) { l.noteStuck(f.number, isConnected) },
 	}
 	l.mu.Unlock()
 	defer l.mu.Lock()

@@ -129,8 +129,9 @@ type Question struct {
 	// HasData says that the question carries application data, so that a stall may point to a
 	// firewall.
 	HasData bool
-	// Unconnected, if set, is called when no connection opens, or none has opened within a second.
-	Unconnected func()
+	// Stuck, if set, is called when no connection opens or none has opened within a second, and
+	// when an open stream has shown no progress for a few seconds.
+	Stuck func(isConnected bool)
 
 	watchdog *watchdog
 	unopened *time.Timer // unopened reports the stream as slow unless it opens in time.
@@ -159,8 +160,14 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 		if s.asking.Load() == 0 {
 			s.moved.Store(new(time.Now()))
 		}
-		hasData := question.HasData
-		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) }, func() { s.report(to, hasData, true) })
+		hasData, stuck := question.HasData, question.Stuck
+		report := func() {
+			s.report(to, hasData, true)
+			if stuck != nil {
+				stuck(true)
+			}
+		}
+		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) }, report)
 		defer question.watchdog.stop()
 	}
 	for try := range streamTries {
@@ -185,13 +192,13 @@ func (s *Streams) AskOnce(ctx context.Context, to swim.ID, question Question, ha
 func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Question, handle func(Message) error) error {
 	var isConnected atomic.Bool
 	if !isPacket(question.Head) { // Probes are not reported, because they fail whenever a member is down.
-		hasData, unconnected := question.HasData, question.Unconnected
+		hasData, stuck := question.HasData, question.Stuck
 		report := func() {
 			// A busy member still accepts connections at once, and only its greeting is late.
 			isStuck := !isConnected.Load()
 			s.report(to, hasData, isStuck)
-			if isStuck && unconnected != nil {
-				unconnected()
+			if isStuck && stuck != nil {
+				stuck(false)
 			}
 		}
 		question.unopened = time.AfterFunc(slowOpening, report)
