@@ -19,7 +19,7 @@ type incoming struct {
 
 	served             map[uint64]*Request // The callers of these requests may still wait.
 	unansweredRequests int                 // This many of them have no answer yet.
-	owedBulk           int                 // Their answers that fit into no datagram have this many bytes.
+	owedBulk           int                 // Their large answers have this many bytes.
 	unacknowledged     []*Request          // These requests have arrived lately, the oldest first.
 }
 

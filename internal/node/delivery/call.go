@@ -20,8 +20,9 @@ type outgoing struct {
 
 	calls      map[uint64]*call
 	spareCalls []*call
+	retries    retries
 	delayed    []uint64 // The repeats of these calls wait for the budget.
-	receipts   []byte   // These are the numbers of the requests that have ended since the last receipt.
+	receipts   []byte   // These requests have ended since the last receipt.
 }
 
 // A call is a message or request of ours. Each transmission of it is a copy, and all copies have
@@ -226,6 +227,8 @@ func (l *line) takeReply(f frame, by *arrival) bool {
 	}
 	l.noteReply(c, by)
 	result, answer := readOutcome(f.rest)
+	c.isPutOff = result == outcomeLater
+	l.retries.note(result)
 	switch {
 	case result == outcomeAnswered:
 		c.finish(readAnswer(l.peer, by.keep(answer)))

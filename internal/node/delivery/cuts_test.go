@@ -154,3 +154,38 @@ func TestCallsLeaveTheirOpenStreamsIfOnlyTCPIsCut(t *testing.T) {
 		})
 	})
 }
+
+// When a member resumes, its replies race with the probes over streams and through others.
+func TestPausedMemberMovesNoCallsToOtherWays(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 4, func(w *world) {
+		w.imitateLastRelease(2)
+		time.AfterFunc(time.Second/2, func() { // The streams resume a moment before the datagrams.
+			w.host(2).Pause(400 * time.Millisecond)
+			nodetest.Stall(w.nodes[2], 420*time.Millisecond)
+		})
+		r := w.runWhole(load{rate: 1000, lasts: 2 * time.Second, timeout: 5 * time.Second})
+		assert.AtMost(w.t, "dials of the caller", r.ofCaller.Dials, 10)
+		assert.AtMost(w.t, "bytes of other members", r.ofOthers.Bytes(), 15_000)
+	})
+}
+
+func TestFullQueueCausesFewRepeats(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		w.imitateLastRelease(2)
+		const calls, work = 4000, 5 * time.Millisecond
+		nodetest.Receive(w.nodes[2], func(selkie.Message) { time.Sleep(work) })
+		before, began := w.host(1).Sent(), time.Now()
+		var sending sync.WaitGroup
+		for range calls {
+			sending.Go(func() {
+				assert.Equal(w.t, "Send", w.nodes[1].Send(w.t.Context(), w.nodes[2].Self().ID, nil), nil)
+			})
+		}
+		sending.Wait()
+		assert.AtMost(w.t, "the time", time.Since(began), calls*work)
+		assert.AtMost(w.t, "packets", w.host(1).Sent().Since(before).Packets, 8*calls)
+		time.Sleep(calls * work) // The receiver empties its queue.
+	})
+}

@@ -81,10 +81,9 @@ func (l *line) useDetour(via swim.ID) {
 	l.searchPause = 0
 	l.searchDue = 0
 	if l.silentProbes >= cutProbes {
-		l.isCut = true
-		l.dropRoute(l.pipe)
+		l.propose(byDetour)
 	}
-	if l.isCut || l.lacksStreams {
+	if l.lacksStreams {
 		l.repeatAll()
 	}
 }

@@ -20,6 +20,11 @@ type path struct {
 	lastProbe    uint64       // This is the number of the latest probe.
 	probed       swim.Instant // It was sent at this time.
 
+	// A probe was answered on the way candidate, and no direct reply has come since. Calls move
+	// there at moveDue, which is 0 otherwise.
+	candidate way
+	moveDue   swim.Instant
+
 	streamProbing
 	pipes
 	detours
@@ -27,7 +32,7 @@ type path struct {
 
 const (
 	// After streamProbes probes without a reply, a stream is tried too.
-	streamProbes = 2
+	streamProbes = 1
 	// After cutProbes, other members are asked whether they reach the member.
 	cutProbes = 4
 	// After hopelessProbes, the streams that are under way are given up in favour of the detour.
@@ -96,7 +101,7 @@ func (l *line) noteMiss(c *call) {
 	}
 	if c.route == nil || c.route.way != byDetour {
 		l.isMissing = true
-		// An overdue datagram is repeated, so it is the first probe.
+		// The first probe waits, because the repeat of the call may get its reply.
 		l.schedule(&l.probeDue, max(now, l.heard, l.probed).Add(l.pause))
 	}
 }
@@ -110,6 +115,7 @@ func (l *line) noteWorks(by *arrival) {
 	l.heard = by.now
 	l.isMissing = false
 	l.silentProbes = 0
+	l.moveDue = 0
 	l.isCut = false
 	l.searchPause = 0
 	if way == byDatagram {
@@ -131,6 +137,7 @@ func (l *line) probePause() time.Duration {
 // probe tests the ways that have been silent, as long as there are calls.
 func (l *line) probe(now swim.Instant) {
 	l.checkPipe(now)
+	l.move(now)
 	isInUse := len(l.calls) > 0 || now.Sub(l.used) < maxProbePause
 	if !isInUse || !l.isMissing && !l.lacksDatagrams {
 		return
@@ -150,10 +157,43 @@ func (l *line) probe(now swim.Instant) {
 	if l.silentProbes >= streamProbes && l.client.HasSecondWay() {
 		l.probeStream(now)
 	}
-	if l.silentProbes >= cutProbes && !l.isCut {
+	if l.silentProbes >= cutProbes && !l.isCut && l.moveDue == 0 {
 		l.searchDetour(now)
 	}
 	l.schedule(&l.probeDue, now.Add(l.probePause()))
+}
+
+// propose notes that a probe was answered on another way. The calls wait for one more pause, because
+// a member that was only paused answers on all ways at about the same time.
+func (l *line) propose(w way) {
+	if l.moveDue == 0 {
+		l.moveDue = l.env.Clock().Add(l.pause)
+		l.candidate = w
+		l.schedule(&l.probeDue, l.moveDue)
+	}
+	l.candidate = min(l.candidate, w) // A stream is better than a detour.
+}
+
+// move moves the calls to the way that was proposed, if that is due.
+func (l *line) move(now swim.Instant) {
+	if l.moveDue == 0 {
+		return
+	}
+	if now < l.moveDue {
+		l.schedule(&l.probeDue, l.moveDue)
+		return
+	}
+	l.moveDue = 0
+	switch {
+	case l.candidate == byStream:
+		l.noteWorks(&arrival{route: &streams, now: now})
+		l.lacksDatagrams = true
+		l.dialPipe(now)
+	case l.detour != nil:
+		l.isCut = true
+		l.dropRoute(l.pipe)
+	}
+	l.repeatAll()
 }
 
 func (l *line) sendProbe(now swim.Instant) {
@@ -183,6 +223,7 @@ func (l *line) forgetPath() {
 	l.dropRoute(l.detour)
 	l.isMissing = false
 	l.silentProbes = 0
+	l.moveDue = 0
 	l.lacksDatagrams = false
 	l.noteStreamsWork()
 	l.probeDue = loop.Never

@@ -14,6 +14,7 @@ type repeats struct {
 	unanswered   int // This many copies have had no reply.
 	hasReply     bool
 	isQueued     bool // The latest copy has not left yet.
+	isPutOff     bool // The latest reply has said to try again later.
 	isDelayed    bool // The next copy waits for the budget.
 	hasStrayCopy bool // A copy in a pipe or a detour was given up, and may arrive much later.
 	expectsReply bool // The latest copy should get a reply, and has had none.
@@ -148,6 +149,9 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 	}
 	if c.needsStream && (r == nil || c.stage == fetching) {
 		r = l.smallRoute() // A poll reminds the member to keep the answer.
+	}
+	if c.isPutOff && !c.expectsReply && !l.retries.take(now) {
+		return c.pause/2 + rand.N(c.pause)
 	}
 	if r == &l.datagrams && c.route == r && c.expectsReply && !l.isSelf() {
 		if wait := l.delayOfRepeat(c, now); wait > 0 {

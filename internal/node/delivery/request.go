@@ -104,7 +104,8 @@ func (r *Request) respond(kind byte, answer []byte) error {
 		l.reply(r, r.route)
 	}
 	if !l.isSelf() && (l.hasLeft.Load() || l.debts.isHandedOver.Load() && l.cfg.Self.IsLeaving()) {
-		return fmt.Errorf("selkie: %w", swim.ErrLeft) // Leave no longer waits, so the answer may not arrive.
+		// Leave no longer waits, so the answer may not arrive.
+		return fmt.Errorf("selkie: %w", swim.ErrLeft)
 	}
 	return nil
 }

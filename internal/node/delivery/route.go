@@ -140,7 +140,7 @@ func (l *line) drain(r *route, most int, send func(frame)) (count int) {
 func (l *line) frameOf(s step, r *route, now swim.Instant) (frame, bool) {
 	var answer []byte
 	switch {
-	case s.call != nil && (s.call.number != s.number || s.call.isOver):
+	case s.call != nil && (s.call.number != s.number || s.call.isOver || s.call.route != r):
 		return frame{}, false
 	case s.call != nil:
 		return l.copyOf(s.call, now), true

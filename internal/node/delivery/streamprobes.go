@@ -15,7 +15,7 @@ type streamProbing struct {
 	lacksStreams   bool // Neither the stream of a call nor those of probes have got through.
 
 	streamHeard        swim.Instant // The latest reply in a stream or a pipe arrived at this time.
-	failedStreamProbes int          // This many probes over streams have failed since streams last worked.
+	failedStreamProbes int          // This many have failed since streams last worked.
 	isProbingStream    bool
 	streamProbeDue     swim.Instant
 }
@@ -60,11 +60,7 @@ func (l *line) probeStream(now swim.Instant) {
 func (l *line) noteAnsweredStreamProbe(began swim.Instant) {
 	l.noteStreamsWork()
 	if l.isMissing && l.heard < began && l.client.HasSecondWay() {
-		by := l.arrive(&streams)
-		l.noteWorks(&by)
-		l.lacksDatagrams = true
-		l.dialPipe(by.now)
-		l.repeatAll()
+		l.propose(byStream)
 	}
 }
 

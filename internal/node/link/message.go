@@ -41,7 +41,7 @@ const (
 	KindTrial                   // The message asks a member to test the paths to the sender.
 	KindHold                    // The message keeps a stream open.
 	KindAway                    // The message says that the sender has not had the receiver as a member for a long time.
-	KindBatch                   // The message carries several of the kinds that belong to payloads and questions.
+	KindBatch                   // The message carries several calls, outcomes and receipts.
 	numKinds
 )
 
