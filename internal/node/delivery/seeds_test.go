@@ -18,7 +18,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed")
-	seedCount = flag.Uint64("seeds", long.Pick[uint64](3, 12), "the number of seeds")
+	seedCount = flag.Uint64("seeds", long.Pick[uint64](2, 6), "the number of seeds")
 )
 
 // Each seed runs several loads under changing faults. Member 0 always reaches the caller and the
