@@ -55,10 +55,16 @@ func (l *line) searchDetour(now swim.Instant) {
 	}
 	l.searchPause = max(min(l.searchPause*3/2, maxSearchPause), 8*l.pause)
 	l.searchDue = now.Add(l.searchPause)
+	l.search(l.searchPause, l.detourTimeouts > 0, l.useDetour)
+}
+
+// search asks a few members in the background whether they reach the peer, and passes the first that
+// does to found. If needsStreams is set, the question is too large for a datagram.
+func (l *line) search(timeout time.Duration, needsStreams bool, found func(via swim.ID)) {
 	l.isSearching = true
-	to, timeout := l.peer, l.searchPause
+	to := l.peer
 	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
-	if l.lacksStreams || l.detourTimeouts > 0 { // The relay must show that its streams work too.
+	if needsStreams {
 		padding := make([]byte, l.datagrams.room/numberSize*numberSize)
 		question = frame{kind: link.KindReceipt, rest: padding}.appendTo(question)
 	}
@@ -70,7 +76,7 @@ func (l *line) searchDetour(now swim.Instant) {
 		defer l.unlock()
 		l.isSearching = false
 		if isFound && l.peer == to {
-			l.useDetour(via)
+			found(via)
 		}
 	})
 }

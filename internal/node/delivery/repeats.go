@@ -30,9 +30,7 @@ type repeats struct {
 	firstPause time.Duration
 
 	streamFailures int
-	// Once a stream of the call has been stuck, it is given up after patience failed probes over
-	// other streams. The value is 0 before that.
-	patience int
+	jam            jam
 }
 
 const (
@@ -135,7 +133,7 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 		}
 		c.hasStrayCopy = true
 	}
-	if c.needsStream && (c.patience > 0 || l.lacksStreams) {
+	if c.needsStream && (c.jam != noJam || l.lacksStreams) {
 		l.probeStream(now)
 	}
 	if c.needsStream && r != nil && r == l.detour && l.givesUpStream(c) {
@@ -145,7 +143,11 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 		return c.firstPause
 	}
 	if c.needsStream && !l.fits(c) {
-		return max(c.firstPause, maxPause)
+		if l.isMissing && l.silentProbes > 0 {
+			return max(c.firstPause, maxPause)
+		}
+		// Each look causes a probe, so a long transfer is looked at less often.
+		return max(c.firstPause, maxPause, min(now.Sub(c.sent)/2, 2*maxProbePause))
 	}
 	if c.needsStream && (r == nil || c.stage == fetching) {
 		r = l.smallRoute() // A poll reminds the member to keep the answer.

@@ -16,16 +16,30 @@ type streamProbing struct {
 
 	streamHeard        swim.Instant // The latest reply in a stream or a pipe arrived at this time.
 	failedStreamProbes int          // This many have failed since streams last worked.
+	raceAfter          int          // The next race begins after so many of them, or after firstRace.
+	hasLostRace        bool         // A detour has carried streams promptly while those probes failed.
 	isProbingStream    bool
 	streamProbeDue     swim.Instant
 }
 
-// A stream that has not connected is given up after one failed probe, because little is lost. An
-// open one may be far into a slow transfer.
-const patienceOfUnconnected, patienceOfConnected = 1, 3
+// A jam says how the stream of a call has been stuck.
+type jam uint8
 
-// streamProbePause is the shortest time between the starts of two probes over streams.
-const streamProbePause = time.Second
+const (
+	noJam jam = iota
+	// jamAtDial means that the stream has not connected, so little is lost if it is given up.
+	jamAtDial
+	// jamUnderWay means that it was open, and may be far into a slow transfer.
+	jamUnderWay
+)
+
+// firstRace is the number of failed probes after which the streams that are stuck under way are
+// first compared with a detour. That number then doubles.
+const firstRace = 3
+
+// Probes over streams begin at least streamProbePause apart. After the first race the pause is
+// longStreamProbePause, because they may be adding to a full link.
+const streamProbePause, longStreamProbePause = time.Second, 5 * time.Second
 
 // probeStream sends a probe over a stream in the background, unless it has just done so.
 func (l *line) probeStream(now swim.Instant) {
@@ -34,6 +48,9 @@ func (l *line) probeStream(now swim.Instant) {
 	}
 	l.isProbingStream = true
 	l.streamProbeDue = now.Add(streamProbePause)
+	if l.raceAfter > 0 {
+		l.streamProbeDue = now.Add(longStreamProbePause)
+	}
 	to := l.peer
 	timeout := max(2*l.roundTrip(), 2*l.client.RoundTrips().StreamTime(to))
 	question := link.Question{
@@ -67,24 +84,43 @@ func (l *line) noteAnsweredStreamProbe(began swim.Instant) {
 func (l *line) noteStreamsWork() {
 	l.lacksStreams = false
 	l.failedStreamProbes = 0
+	l.raceAfter = 0
+	l.hasLostRace = false
 }
 
-// noteFailedStreamProbe looks for a detour if a call has waited long enough for its stream.
+// noteFailedStreamProbe looks for a detour if the stream of a call is stuck.
 func (l *line) noteFailedStreamProbe() {
 	l.failedStreamProbes++
-	for _, c := range l.calls {
-		if l.isOutOfPatience(c) {
-			l.lacksStreams = true
-			break
-		}
-	}
+	l.lacksStreams = l.lacksStreams || l.hasJam(jamAtDial)
 	if l.lacksStreams && l.detour == nil {
 		l.searchDetour(l.env.Clock())
 	}
+	isDue := l.failedStreamProbes >= max(l.raceAfter, firstRace)
+	if isDue && !l.isSearching && l.hasJam(jamUnderWay) {
+		l.raceAfter = 2 * l.failedStreamProbes
+		l.race()
+	}
 }
 
-func (l *line) isOutOfPatience(c *call) bool {
-	return c.patience > 0 && l.failedStreamProbes >= c.patience
+// race finds out whether streams through a third member are prompt. If they are not, the direct
+// ones are probably slow because our link is full, and a detour would only add to that.
+func (l *line) race() {
+	l.search(8*l.pause, true, func(via swim.ID) {
+		if l.failedStreamProbes > 0 {
+			l.lacksStreams = true
+			l.hasLostRace = true
+			l.useDetour(via)
+		}
+	})
+}
+
+func (l *line) hasJam(kind jam) bool {
+	for _, c := range l.calls {
+		if c.jam == kind && (c.isOnStream || kind == jamAtDial) {
+			return true
+		}
+	}
+	return false
 }
 
 // noteStuck tests the streams, because that of a call is stuck. One lost packet or a full link can
@@ -96,9 +132,9 @@ func (l *line) noteStuck(number uint64, isConnected bool) {
 	if c == nil {
 		return
 	}
-	c.patience = patienceOfUnconnected
+	c.jam = jamAtDial
 	if isConnected {
-		c.patience = patienceOfConnected
+		c.jam = jamUnderWay
 	}
 	l.probeStream(l.env.Clock())
 }
@@ -108,5 +144,5 @@ func (l *line) givesUpStream(c *call) bool {
 	if l.silentProbes >= hopelessProbes {
 		return true
 	}
-	return l.lacksStreams && (!c.isOnStream || l.isOutOfPatience(c))
+	return l.lacksStreams && (!c.isOnStream || c.jam == jamAtDial || c.jam == jamUnderWay && l.hasLostRace)
 }
