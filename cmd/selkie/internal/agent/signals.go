@@ -35,6 +35,9 @@ func askForSignals(ctx context.Context) *signals {
 	shell.ReapOrphans()
 	hangup, restart := make(chan os.Signal, 1), make(chan os.Signal, 1)
 	notifyMore(hangup, restart, s.reload, s.dump)
+	// The first signal ends ctx, and with it the program's own handler. Without another one, a signal
+	// that follows at once would kill the process, and leave the handlers' commands running.
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
 	go func() {
 		select {
 		case <-ctx.Done():
