@@ -39,6 +39,10 @@ func (i nodeInsight) AwaitReport(ctx context.Context, holds func(insight.Report)
 	return i.node.loop.Await(ctx, func() bool { return holds(i.node.report()) })
 }
 
+func (i nodeInsight) JoinUnlessConflict(ctx context.Context, seeds []string) error {
+	return i.node.joinUnlessConflict(ctx, seeds)
+}
+
 func (i nodeInsight) CatchUp(ctx context.Context, from ID) error {
 	ctx, cancel := i.node.loop.UntilClosed(ctx)
 	defer cancel()

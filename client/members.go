@@ -55,8 +55,18 @@ func (c *Client) Ping(ctx context.Context, addr string, timeout time.Duration) (
 
 // Join makes the member join a cluster as [selkie.Node.Join] does, and returns the members. The
 // timeout must be positive and at most an hour.
+//
+// If the other cluster has another value for a key of the member's maps, the member does not join
+// it, and the [Error] has the status 409.
 func (c *Client) Join(ctx context.Context, seeds []string, timeout time.Duration) ([]selkie.Member, error) {
 	return post[[]selkie.Member](ctx, c, "/api/v1/join", api.JoinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds()})
+}
+
+// ForceJoin is like [Client.Join], but also joins a cluster whose maps conflict with the member's.
+// The later write of each key wins.
+func (c *Client) ForceJoin(ctx context.Context, seeds []string, timeout time.Duration) ([]selkie.Member, error) {
+	request := api.JoinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds(), Force: true}
+	return post[[]selkie.Member](ctx, c, "/api/v1/join", request)
 }
 
 // Remove removes the member at addr as [selkie.Node.Remove] does.

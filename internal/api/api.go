@@ -15,6 +15,7 @@ const MaxPayload = 1 << 20
 type JoinRequest struct {
 	Seeds          []string `json:"seeds"`
 	TimeoutSeconds float64  `json:"timeout_seconds"`
+	Force          bool     `json:"force,omitempty"`
 }
 
 type TagsRequest struct {

@@ -22,6 +22,9 @@ type Node interface {
 	// AwaitReport waits until the report satisfies a condition, or until the context ends or the
 	// node is closed. The condition runs on the node's loop, so it must be quick.
 	AwaitReport(ctx context.Context, holds func(Report) bool) error
+	// JoinUnlessConflict joins like the node's Join. It returns a [*ConflictError] instead if that
+	// could overwrite a value of the maps with that of another cluster.
+	JoinUnlessConflict(ctx context.Context, seeds []string) error
 	// CatchUp copies the entries that the node lacks from another member, and waits for that.
 	CatchUp(ctx context.Context, from swim.ID) error
 	// WriteBatch writes entries of a map until one is refused, and returns how many it has written.

@@ -184,11 +184,11 @@ func (q *Inquiry) Next() []byte {
 	case q.isOver || len(q.places) == 0:
 		return nil
 	}
-	return appendNumbers([]byte{askGet}, q.places[:min(len(q.places), maxPlaces)]...)
+	return askForEntries(q.places)
 }
 
 // Handle takes the answer to the latest question. An error ends the inquiry.
-func (q *Inquiry) Handle(answer []byte) error {
+func (q *Inquiry) Handle(answer []byte) (err error) {
 	switch {
 	case !q.store.IsDoubted():
 		q.hasBegun = true
@@ -197,7 +197,8 @@ func (q *Inquiry) Handle(answer []byte) error {
 	case !q.hasBegun:
 		return q.handleHello(answer)
 	}
-	return q.handleRecords(answer)
+	q.places, err = readEntries(answer, q.places, q.weigh)
+	return err
 }
 
 func (q *Inquiry) handleHello(answer []byte) error {
@@ -225,23 +226,29 @@ func (q *Inquiry) handleHello(answer []byte) error {
 // sameBeginning is by how much the members of one cluster usually disagree on when it began.
 const sameBeginning = 5 * time.Second
 
-func (q *Inquiry) handleRecords(answer []byte) error {
+// askForEntries returns a question for the entries at the first of some places.
+func askForEntries(places []uint64) []byte {
+	return appendNumbers([]byte{askGet}, places[:min(len(places), maxPlaces)]...)
+}
+
+// readEntries passes the entries in an answer to that question to take, and returns the places that
+// the answer has not covered.
+func readEntries(answer []byte, places []uint64, take func(*Entry)) (rest []uint64, err error) {
 	if len(answer) < 8 {
-		return ErrMalformed
+		return nil, ErrMalformed
 	}
 	count := binary.BigEndian.Uint64(answer)
-	if count == 0 || count > uint64(len(q.places)) {
-		return ErrMalformed
+	if count == 0 || count > uint64(len(places)) {
+		return nil, ErrMalformed
 	}
-	q.places = q.places[count:]
 	for record := range Items(answer[8:]) {
 		e, err := readRecord(record)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		q.weigh(e)
+		take(e)
 	}
-	return nil
+	return places[count:], nil
 }
 
 // weigh notes what an entry of the other member says about its cluster.

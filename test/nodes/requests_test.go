@@ -196,7 +196,7 @@ func TestMessagesAreReadAsTheyWereWritten(t *testing.T) {
 
 func TestMessagesOfUnknownKindsAreRefused(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []link.Kind{0, link.KindBatch + 1} {
+	for _, kind := range []link.Kind{0, link.KindCompare + 1} {
 		_, ok := link.ReadMessage(parttest.Encode(link.Message{Kind: kind, From: parttest.Ann, To: parttest.Me}))
 		assert.Equal(t, fmt.Sprint("kind ", kind), ok, false)
 	}

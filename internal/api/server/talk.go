@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/inspect"
 )
 
@@ -195,7 +196,15 @@ func (s *Server) postJoin(ctx context.Context, req api.JoinRequest) (any, error)
 		return nil, err
 	}
 	defer cancel()
-	if err := s.node.Join(ctx, req.Seeds...); err != nil {
+	if req.Force {
+		err = s.node.Join(ctx, req.Seeds...)
+	} else {
+		err = s.insight.JoinUnlessConflict(ctx, req.Seeds)
+	}
+	if _, ok := errors.AsType[*insight.ConflictError](err); ok {
+		return nil, statusError{err, http.StatusConflict}
+	}
+	if err != nil {
 		return nil, statusError{fmt.Errorf("%w\n%s", err, describeRetries(err)), http.StatusBadGateway}
 	}
 	return describe.SelfFirst(s.node.Members()), nil

@@ -68,6 +68,9 @@ func tagsTarget(_ *change, body *api.TagsRequest) []any {
 }
 
 func joinTarget(_ *change, body *api.JoinRequest) []any {
+	if body.Force {
+		return []any{"seeds", clip(body.Seeds...), "force", true}
+	}
 	return []any{"seeds", clip(body.Seeds...)}
 }
 

@@ -120,6 +120,9 @@ func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 
 // handleAnswer notes which member answered at an address, and asks it to let us in.
 func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
+	if !d.mayJoin(s, c, member) {
+		return
+	}
 	self := d.core.Self().ID
 	// A member with our address but a generation that we never used is a second process advertising
 	// the same address.
@@ -177,11 +180,11 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 		d.during(s, func() {
 			if isKnown = c.Member != (swim.ID{}); isKnown {
 				question = d.announcement(c.Member)
-			} else {
+			} else if !s.screening.hasAnswer(c.ID.Addr()) {
 				question = link.AppendMessage(nil, link.KindWho, d.core.Self().ID, c.ID)
 			}
 		})
-		if question == nil { // The source is no longer in use.
+		if question == nil { // The source is no longer in use, or the member has not passed its screen.
 			return nil
 		}
 		err := d.requests.Streams().AskAddress(ctx, c.ID.Addr().AddrPort(), question, func(m link.Message) error {

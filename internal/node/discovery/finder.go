@@ -42,6 +42,7 @@ type Finder struct {
 	coreSeeds []swim.ID     // coreSeeds has the seeds that were last given to the core.
 	nextSeeds []swim.ID     // nextSeeds is the memory in which they are collected again.
 	repeats   problem.ErrorLog
+	awaited   map[swim.Addr]bool // screenLater is asking these addresses.
 }
 
 // A Source finds the addresses of members. It has the fields of the public type SeedSource.
@@ -89,6 +90,7 @@ func NewFinder(cfg Config) *Finder {
 	return &Finder{
 		cfg: cfg, loop: l, core: l.Core(), out: l.Outbox(), requests: cfg.Client,
 		answered: make(chan struct{}), repeats: make(problem.ErrorLog),
+		awaited: make(map[swim.Addr]bool),
 	}
 }
 

@@ -13,15 +13,16 @@ import (
 
 // A Join contacts the seeds passed to one call of Node.Join. Any goroutine but the loop may use it.
 type Join struct {
-	finder  *Finder
-	sources []*source
-	began   time.Time
-	news    chan struct{}
+	finder    *Finder
+	sources   []*source
+	began     time.Time
+	news      chan struct{}
+	screening *screening
 }
 
 // NewJoin prepares a search through seeds. It logs the seeds that are malformed, and returns an
-// error if all of them are.
-func (d *Finder) NewJoin(seeds []string) (*Join, error) {
+// error if all of them are. The screen may be nil.
+func (d *Finder) NewJoin(seeds []string, screen Screen) (*Join, error) {
 	if len(seeds) == 0 {
 		return nil, fmt.Errorf("%w: none was given", ErrNoSeed)
 	}
@@ -29,10 +30,11 @@ func (d *Finder) NewJoin(seeds []string) (*Join, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &Join{finder: d, began: time.Now(), news: make(chan struct{}, 1)}
+	j := &Join{finder: d, began: time.Now(), news: make(chan struct{}, 1), screening: newScreening(screen)}
 	for _, seed := range seeds {
 		s := newSource(fixedSource(seed))
 		s.joining = j.news
+		s.screening = j.screening
 		j.sources = append(j.sources, s)
 	}
 	return j, nil
@@ -50,6 +52,14 @@ func (j *Join) Changed() <-chan struct{} { return j.news }
 // Member returns a member that has answered and let us in, or the zero identity. It returns an
 // error if there is no address to ask and none will come.
 func (j *Join) Member() (swim.ID, error) { return j.finder.checkJoin(j.sources, j.began) }
+
+// Refusal returns the first error of the screen, or nil.
+func (j *Join) Refusal() (err error) {
+	if j.screening != nil {
+		j.finder.loop.DoIfOpen(func() { err = j.screening.refusal })
+	}
+	return err
+}
 
 // Err returns the error for a search that a context has ended, with a likely reason for each seed.
 func (j *Join) Err(cause error) error { return j.finder.noSeed(j.sources, j.began, cause) }
@@ -90,7 +100,11 @@ func (d *Finder) checkJoin(sources []*source, began time.Time) (seed swim.ID, er
 func (d *Finder) endJoin(sources []*source) {
 	for _, s := range sources {
 		for _, c := range s.Others() {
-			if c.Member == (swim.ID{}) {
+			switch {
+			case c.Member != (swim.ID{}), s.screening.isRefused(c.ID.Addr()):
+			case s.screening != nil:
+				d.screenLater(c.ID, s.screening.screen)
+			default:
 				d.loop.LogDropped(d.core.Announce(c.ID, d.out))
 			}
 		}

@@ -26,6 +26,8 @@ type source struct {
 	// joining gets a signal when something was learnt, if the source belongs to a call of Join.
 	// Its addresses are no seeds then. Otherwise it is nil.
 	joining chan struct{}
+	// screening is nil unless that call looks at strangers before it joins them.
+	screening *screening
 }
 
 func newSource(s Source) *source {

@@ -42,6 +42,7 @@ const (
 	KindHold                    // The message keeps a stream open.
 	KindAway                    // The message says that the sender has not had the receiver as a member for a long time.
 	KindBatch                   // The message carries several calls, outcomes and receipts.
+	KindCompare                 // The message asks for entries of the maps, before its sender joins.
 	numKinds
 )
 

@@ -1,0 +1,133 @@
+package discovery
+
+import (
+	"context"
+	"encoding/binary"
+	"net/netip"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file lets a call of Join look at a stranger before the node announces itself to it. After
+// the announcement, nothing could keep the two clusters apart.
+
+// A Screen returns an error if the node must not join a member, which has answered at an address.
+// It may wait, and does not run on the loop.
+type Screen func(ctx context.Context, at netip.AddrPort, member swim.ID) error
+
+// A screening has the verdicts of one call of Join. The loop owns it. A nil screening lets every
+// member pass.
+type screening struct {
+	screen   Screen
+	verdicts map[swim.Addr]verdict // The keys are the addresses that were asked.
+	refusal  error                 // This is the first error of the screen.
+}
+
+type verdict uint8
+
+const (
+	unscreened verdict = iota
+	pending
+	passed
+	refused
+)
+
+func newScreening(screen Screen) *screening {
+	if screen == nil {
+		return nil
+	}
+	return &screening{screen: screen, verdicts: make(map[swim.Addr]verdict)}
+}
+
+// isStranger reports whether only a join would bring the node together with a member. The core
+// finds a member that is down by itself.
+func (d *Finder) isStranger(member swim.ID) bool {
+	known, isKnown := d.core.Member(member.Addr())
+	return member.Addr() != d.core.Self().ID.Addr() && (!isKnown || known.State == swim.Left)
+}
+
+// mayJoin reports whether the node may announce itself to the member that has answered at an
+// address. If the member has yet to be screened, its answer is handled again afterwards.
+func (d *Finder) mayJoin(s *source, c *seedset.Contact, member swim.ID) bool {
+	if s.screening == nil || !d.isStranger(member) {
+		return true
+	}
+	at, verdicts := c.ID.Addr(), s.screening.verdicts
+	if verdicts[at] != unscreened {
+		return verdicts[at] == passed
+	}
+	verdicts[at] = pending
+	d.loop.Go(func() {
+		err := s.screening.screen(s.ctx, at.AddrPort(), member)
+		d.during(s, func() {
+			if err == nil {
+				verdicts[at] = passed
+				d.handleAnswer(s, c, member)
+				return
+			}
+			verdicts[at] = refused
+			if s.screening.refusal == nil {
+				s.screening.refusal = err
+			}
+			d.update(s)
+		})
+	})
+	return false
+}
+
+// hasAnswer reports whether a stranger has answered at an address.
+func (s *screening) hasAnswer(at swim.Addr) bool { return s != nil && s.verdicts[at] != unscreened }
+
+// isRefused reports whether the member at an address did not pass.
+func (s *screening) isRefused(at swim.Addr) bool { return s != nil && s.verdicts[at] == refused }
+
+// screenLater goes on asking an address that has not answered a call of Join. It joins the member
+// that answers there, if that one passes. At most MaxSeeds addresses are asked in this way.
+func (d *Finder) screenLater(seed swim.ID, screen Screen) {
+	at := seed.Addr()
+	if d.awaited[at] || len(d.awaited) >= seedset.MaxSeeds {
+		return
+	}
+	d.awaited[at] = true
+	d.loop.Go(func() {
+		err := d.awaitAndScreen(seed, screen)
+		d.loop.DoIfOpen(func() {
+			delete(d.awaited, at)
+			if err != nil {
+				d.loop.Log().Warn("a seed that has answered late was not joined", "error", err)
+			}
+		})
+	})
+}
+
+func (d *Finder) awaitAndScreen(seed swim.ID, screen Screen) error {
+	ctx := d.loop.Context()
+	answer, err := d.requests.Repeat(ctx, seed, everLater, func(number uint64) error {
+		d.requests.Send(link.KindWho, seed, binary.BigEndian.AppendUint64(nil, number))
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var isStranger bool
+	d.loop.DoIfOpen(func() { isStranger = d.isStranger(answer.From) })
+	if !isStranger {
+		return nil
+	}
+	if err := screen(ctx, seed.Addr().AddrPort(), answer.From); err != nil {
+		return err
+	}
+	return d.loop.DoErr(func() error { return d.core.Announce(answer.From, d.out) })
+}
+
+// maxLateRetry is the longest time between two questions of screenLater.
+const maxLateRetry = 15 * time.Second
+
+func everLater(yield func(time.Duration) bool) {
+	for wait := firstRetry; yield(wait); {
+		wait = min(2*wait, maxLateRetry)
+	}
+}
