@@ -97,13 +97,22 @@ func (d *Service) call(ctx context.Context, to swim.ID, m userMessage) ([]byte, 
 			l.mu.Lock()
 		}
 		if !c.isOver && ctx.Err() != nil {
-			c.finish(nil, fmt.Errorf("selkie: no answer from %v: %w", to.Addr(), context.Cause(ctx)))
+			c.finish(nil, c.giveUp(to, context.Cause(ctx)))
 			l.noteMiss(c)
 		}
 	}
 	answer, err := c.answer, c.err
 	l.end(c)
 	return answer, err
+}
+
+// giveUp returns the error for a call whose context has ended. If the member has put off every
+// copy, the caller also learns that its queue is full, and so that the call has not arrived.
+func (c *call) giveUp(to swim.ID, cause error) error {
+	if c.isPutOff && c.unanswered == 0 && c.stage == delivering {
+		return fmt.Errorf("%w: %w", outcomeFull.err(to), cause)
+	}
+	return fmt.Errorf("selkie: no answer from %v: %w", to.Addr(), cause)
 }
 
 // begin opens a call, and sends its first copy.
@@ -251,7 +260,7 @@ func (l *line) takeReply(f frame, by *arrival) bool {
 		if c.hasStrayCopy {
 			c.refusal = mayHaveArrived(c.refusal)
 		}
-		l.repeatAt(c, by.now.Add(max(l.roundTrip(), c.pause)))
+		l.repeatAt(c, by.now.Add(max(l.client.RoundTrip(), c.pause)))
 	default:
 		c.finish(nil, result.err(l.peer))
 	}

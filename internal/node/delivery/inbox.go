@@ -73,6 +73,8 @@ func (w *Inbox) add(m Message) outcome {
 		}
 		w.lostDirect++ // a member takes at most as much as it leaves to others
 		return outcomeFull
+	case m.Request != nil && w.wouldExpire(m.Request):
+		return outcomeLater
 	}
 	waiting := w.arrive(m)
 	waiting.share = theirs

@@ -72,6 +72,17 @@ func (w *Inbox) isMoving() bool {
 	return w.receivers > 0 && len(w.direct) > 0 && w.clock().Sub(max(w.lastTaken, w.direct[0].since)) < longestLag
 }
 
+// wouldExpire reports whether a new request has less time left than the oldest one has waited, while
+// requests expire in the queue. Its caller would get no reply in time, and it would take the place
+// of a request that can succeed. The mutex is held.
+func (w *Inbox) wouldExpire(r *Request) bool {
+	if r.deadline == 0 || len(w.direct) == 0 {
+		return false
+	}
+	now := w.clock()
+	return now.Sub(w.lastLate) <= longestLag && r.deadline.Sub(r.arrived) < now.Sub(w.direct[0].since)
+}
+
 // isLate reports whether a request is past its deadline or, while requests expire in the queue, has
 // spent half of its time there. Otherwise an overloaded handler would get only requests about to
 // expire.
