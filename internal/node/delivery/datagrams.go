@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"slices"
+
 	"github.com/selkie-go/selkie/internal/node/link"
 )
 
@@ -46,7 +48,7 @@ func (l *line) startDatagrams() {
 	if l.isSelf() {
 		by := l.arrive(r)
 		l.drain(r, anyRoom, func(f frame) {
-			f.rest = append(append(make([]byte, 0, len(f.head)+len(f.rest)), f.head...), f.rest...)
+			f.rest = slices.Concat(f.head, f.rest)
 			_ = l.take(f, &by) // Our own frames are well formed.
 		})
 		return

@@ -58,8 +58,8 @@ func (l *line) searchDetour(now swim.Instant) {
 	l.search(l.searchPause, l.detourTimeouts > 0, l.useDetour)
 }
 
-// search asks a few members in the background whether they reach the peer, and passes the first that
-// does to found. If needsStreams is set, the question is too large for a datagram.
+// search asks a few members in the background whether they reach the peer, and passes the first
+// that does to found. If needsStreams is set, the question is too large for a datagram.
 func (l *line) search(timeout time.Duration, needsStreams bool, found func(via swim.ID)) {
 	l.isSearching = true
 	to := l.peer

@@ -41,8 +41,6 @@ const (
 	maxProbePause = time.Second
 )
 
-func (l *line) roundTrip() time.Duration { return l.client.RoundTrip() }
-
 // fits reports whether the next copy of a call fits into a datagram.
 func (l *line) fits(c *call) bool {
 	return numberSize+len(l.introduction)+c.size() <= l.datagrams.room

@@ -159,7 +159,7 @@ func (d *Service) ServePipe(s *link.Stream, m link.Message) error {
 	}
 	greeting := l.appendMessage(nil, frame{kind: link.KindBatch})
 	l.mu.Unlock()
-	r := newPipe(d.client.Streams().Pipe(s))
+	r := newPipe(d.client.Streams().Pipe(s.Hold()))
 	defer r.conn.Close()
 	if err := r.conn.Write(greeting); err != nil {
 		return err

@@ -174,7 +174,7 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 // delayOfRepeat returns how long an unanswered datagram must wait before it is repeated. If the
 // result is 0, the repeat was charged to the member's budget.
 func (l *line) delayOfRepeat(c *call, now swim.Instant) time.Duration {
-	if wait := l.roundTrip() - now.Sub(c.sent); wait > 0 && l.client.OnlyTCP() {
+	if wait := l.client.RoundTrip() - now.Sub(c.sent); wait > 0 && l.client.OnlyTCP() {
 		return wait // Over a connection, a repeat would only wait behind the first copy.
 	}
 	if l.client.Repeats().Allow(l.peer) {

@@ -52,7 +52,7 @@ func (l *line) probeStream(now swim.Instant) {
 		l.streamProbeDue = now.Add(longStreamProbePause)
 	}
 	to := l.peer
-	timeout := max(2*l.roundTrip(), 2*l.client.RoundTrips().StreamTime(to))
+	timeout := max(2*l.client.RoundTrip(), 2*l.client.RoundTrips().StreamTime(to))
 	question := link.Question{
 		Head:    l.appendMessage(nil, frame{kind: link.KindAgain, number: l.lastProbe}),
 		Opening: timeout, Silence: timeout,

@@ -12,7 +12,7 @@ import (
 // goroutine may read while another writes.
 type Pipe struct {
 	streams *Streams
-	stream  *Stream
+	held    *Held
 	silence *time.Timer // The timer is nil unless CloseWhenSilent was called.
 }
 
@@ -29,22 +29,21 @@ func (s *Streams) OpenPipe(ctx context.Context, to swim.ID, first []byte) (*Pipe
 		held.Close()
 		return nil, errTooMany
 	}
-	return s.Pipe(held.stream), nil
+	return s.Pipe(held), nil
 }
 
-// Pipe turns a stream into a pipe.
-func (s *Streams) Pipe(opened *Stream) *Pipe {
-	_ = opened.conn.SetDeadline(time.Time{}) // If the connection is closed, the next read reports it.
-	opened.allowance = 0
-	opened.isPipe = true
-	return &Pipe{streams: s, stream: opened}
+// Pipe turns a held stream into a pipe.
+func (s *Streams) Pipe(held *Held) *Pipe {
+	held.stream.allowance = 0
+	held.stream.isPipe = true
+	return &Pipe{streams: s, held: held}
 }
 
 // CloseWhenSilent closes the pipe once no byte has arrived for a time between idle and twice as
 // long. Only the goroutine that reads may call it.
 func (p *Pipe) CloseWhenSilent(idle time.Duration) {
 	p.silence = time.AfterFunc(time.Hour, func() {
-		if p.stream.hasHeard.Swap(false) {
+		if p.held.stream.hasHeard.Swap(false) {
 			p.silence.Reset(idle)
 		} else {
 			p.Close()
@@ -56,8 +55,8 @@ func (p *Pipe) CloseWhenSilent(idle time.Duration) {
 // Read waits for the next message, which is valid until the next call. It fails once the keys have
 // changed, because one of them may have been revoked.
 func (p *Pipe) Read() (Message, error) {
-	m, err := p.stream.read(p.streams.cfg.MaxMessage)
-	if err == nil && p.hasOldKeys() {
+	m, err := p.held.stream.read(p.streams.cfg.MaxMessage)
+	if err == nil && !p.streams.HasKeysInUse(p.held) {
 		err = errKeysChanged
 	}
 	if err != nil && p.silence != nil {
@@ -68,13 +67,11 @@ func (p *Pipe) Read() (Message, error) {
 
 // Write sends an encoded message. It fails once the keys have changed.
 func (p *Pipe) Write(message []byte) error {
-	if p.hasOldKeys() {
+	if !p.streams.HasKeysInUse(p.held) {
 		return errKeysChanged
 	}
-	return p.stream.write(message, nil, false)
+	return p.held.stream.write(message, nil, false)
 }
 
-func (p *Pipe) hasOldKeys() bool { return p.stream.secrets != p.streams.secrets.Load() }
-
 // Close ends the pipe, and the calls that wait for it.
-func (p *Pipe) Close() { _ = p.stream.conn.Close() }
+func (p *Pipe) Close() { p.held.Close() }
