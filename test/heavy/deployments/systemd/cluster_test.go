@@ -119,7 +119,7 @@ func (c *cluster) rules() (rules []rule) {
 	var response struct {
 		Data struct{ Groups []struct{ Rules []rule } }
 	}
-	c.decode("web-1", "curl -fsS localhost:9090/api/v1/rules", &response)
+	c.decode("web-1", "curl -fsS localhost:9090/api/v1/rules?type=alert", &response)
 	for _, group := range response.Data.Groups {
 		rules = append(rules, group.Rules...)
 	}
