@@ -90,7 +90,7 @@ func withKeys(client grpc_health_v1.HealthClient) farm.Call {
 	}
 }
 
-// With -v -seeds 20, this prints the figures of docs/performance.md.
+// With -v -seeds 20, this prints its figures.
 func TestFailedCallsAfterFaults(t *testing.T) {
 	long.Only(t)
 	t.Run("without a key", func(t *testing.T) {
@@ -121,7 +121,7 @@ func timedCalls(t *testing.T, f *farm.Farm) farm.TimedCall {
 	}
 }
 
-// With -v, this prints the figures of docs/performance.md.
+// With -v, this prints its figures.
 func TestSharesOfHealthyServers(t *testing.T) {
 	long.Only(t)
 	farm.MeasureShares(t, timedCalls)

@@ -24,7 +24,7 @@ func callSlowMethod(ctx context.Context, client grpc_health_v1.HealthClient) err
 	return err
 }
 
-// With -v -seeds 5, this prints the figures of docs/performance.md.
+// With -v -seeds 5, this prints its figures.
 func TestQuickCallsStayEvenBesideSlowOnes(t *testing.T) {
 	long.Only(t)
 	mixes := map[string]struct {

@@ -66,7 +66,7 @@ func callsOf(transport http.RoundTripper, method string) farm.Call {
 
 func byPath(r *http.Request) string { return r.URL.Path }
 
-// With -v -seeds 20, this prints the figures of docs/performance.md.
+// With -v -seeds 20, this prints its figures.
 func TestFailedCallsAfterFaults(t *testing.T) {
 	long.Only(t)
 	t.Run("without a key", func(t *testing.T) {
@@ -95,7 +95,7 @@ func timedCalls(t *testing.T, f *farm.Farm) farm.TimedCall {
 	return func(ctx context.Context, work time.Duration) error { return call(ctx, work.String()) }
 }
 
-// With -v, this prints the figures of docs/performance.md.
+// With -v, this prints its figures.
 func TestSharesOfHealthyServers(t *testing.T) {
 	long.Only(t)
 	farm.MeasureShares(t, timedCalls)

@@ -38,7 +38,7 @@ func withoutKeys(get farm.Call, path string) farm.Call {
 	return func(ctx context.Context, _ string) error { return get(ctx, path) }
 }
 
-// With -v -seeds 5, this prints the figures of docs/performance.md.
+// With -v -seeds 5, this prints its figures.
 func TestQuickCallsStayEvenBesideSlowOnes(t *testing.T) {
 	long.Only(t)
 	t.Parallel()

@@ -81,7 +81,7 @@ func balance(servers []*server, method string, key int64) error {
 	}
 }
 
-// With -v this prints the figures of docs/internals/experiments.md.
+// With -v this prints how many reads missed.
 func TestNoReadMissesWhileProcessesRestart(t *testing.T) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		t.Skip("a busy machine can fail it: set SELKIE_REAL=1")

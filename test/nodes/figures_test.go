@@ -24,7 +24,7 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These tests print the figures of docs/performance.md. Their times are virtual, so they do not
+// These tests print figures of shared data. Their times are virtual, so they do not
 // depend on the machine.
 
 var fullFigures = flag.Bool("full", false, "run the tests of figures for a minute, and with all trials")

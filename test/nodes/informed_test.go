@@ -179,7 +179,7 @@ func TestSilentSeedsCostALoneMemberLittleMemory(t *testing.T) {
 	})
 }
 
-// With -v, this prints the figure of docs/performance.md.
+// With -v, this prints the time.
 func TestHundredsOfMembersThatStartAtOnceSoonKnowEachOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -49,8 +49,7 @@ func numNamed(n *selkie.Node) (count int) {
 	return count
 }
 
-// The times are those of a simulated LAN. With -v it prints the figures of
-// docs/internals/experiments.md.
+// The times are those of a simulated LAN. With -v it prints them.
 func TestLargeCluster(t *testing.T) {
 	t.Parallel()
 	long.Only(t)

@@ -19,8 +19,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// These tests check that narrow links and long paths cause no further work. With -v they print the
-// figures of docs/internals/experiments.md.
+// These tests check that narrow links and long paths cause no further work. With -v they print
+// their figures.
 
 // withMeteredLinks runs a test with a settled cluster whose paths have a round trip, and with the
 // machines of its nodes.

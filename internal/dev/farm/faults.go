@@ -12,8 +12,8 @@ var seeds = flag.Int("seeds", 1, "how many seeds each fault and each mix of call
 // A fault befalls a farm of eight servers.
 type fault struct {
 	name string
-	// mostKeyed is how many calls with a key may fail. It leaves a margin above the worst of the
-	// seeds in docs/performance.md. Each server owns the keys of about 375 calls.
+	// mostKeyed is how many calls with a key may fail. It leaves a margin above the worst of 20
+	// seeds. Each server owns the keys of about 375 calls.
 	mostKeyed int
 	begin     func(*Farm)
 }

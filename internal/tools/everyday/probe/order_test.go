@@ -54,7 +54,7 @@ func (c *cluster) measureOrder() {
 	c.add(f)
 }
 
-// With -v this test prints the figures of docs/internals/replication.md.
+// With -v this test prints how many pairs were reversed.
 func TestOrderOfManyPairs(t *testing.T) {
 	long.Only(t)
 	for size, pairs := range map[int]int{5: 1000, 60: 200} {
