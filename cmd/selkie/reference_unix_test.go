@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -33,7 +34,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 	root := new(app).root()
 	root.InitDefaultCompletionCmd()
 	for name, want := range map[string]string{
-		"cli.md":     referenceHead + referenceOfCommands(root) + referenceOfTopics() + referenceOfExitCodes(),
+		"cli.md":     referenceHead + referenceOfCommands(root) + referenceOfFormats(root) + referenceOfTopics() + referenceOfExitCodes(),
 		"metrics.md": referenceOfMetrics(t),
 	} {
 		path := "../../docs/reference/" + name
@@ -51,7 +52,8 @@ func TestReferenceIsCurrent(t *testing.T) {
 
 const referenceHead = "# Command line\n\n" +
 	"This page has the same text as `selkie help --all COMMAND`. Every command that talks to an agent also takes " +
-	"[`--admin`, `--admin-token-file` and `--admin-tls-ca`](#how-a-command-finds-its-agent), which are not repeated below.\n\n" +
+	"[`--admin`, `--admin-token-file` and `--admin-tls-ca`](#how-a-command-finds-its-agent), and many take [`--output`](#output-formats). " +
+	"These flags are not repeated below, and neither is the usage line of a command without arguments.\n\n" +
 	"Commands print data to standard output and messages to standard error. In scripts, use `-o json` and the " +
 	"[exit codes](#exit-codes), because text output may change between releases.\n\n"
 
@@ -104,7 +106,11 @@ func referenceOfCommands(root *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString(markdownTable(index))
 	for _, c := range commandsBelow(root) {
-		fmt.Fprintf(&b, "\n## %s\n\n```text\n%s\n\n%s\n", c.CommandPath(), c.UseLine(), strings.TrimSpace(cmp.Or(c.Long, c.Short+".")))
+		fmt.Fprintf(&b, "\n## %s\n\n```text\n", c.CommandPath())
+		if strings.TrimSuffix(c.UseLine(), " [flags]") != c.CommandPath() {
+			b.WriteString(c.UseLine() + "\n\n")
+		}
+		b.WriteString(strings.TrimSpace(cmp.Or(c.Long, c.Short+".")) + "\n")
 		if c.Example != "" {
 			b.WriteString("\nExamples:\n" + c.Example + "\n")
 		}
@@ -126,13 +132,35 @@ func referenceOfFlags(s section[*pflag.Flag]) string {
 	}
 	var b strings.Builder
 	for _, f := range s.items {
+		if f.Name == "output" {
+			continue
+		}
 		syntax := flagSyntax(f)
 		if f.Shorthand != "" {
 			syntax = "-" + f.Shorthand + ", " + syntax
 		}
 		fmt.Fprintf(&b, "- %s: %s\n", asCode(syntax), flagDescription(f))
 	}
+	if b.Len() == 0 {
+		return ""
+	}
 	return text + b.String()
+}
+
+// referenceOfFormats lists the commands that have --output, grouped by the formats that they accept.
+func referenceOfFormats(root *cobra.Command) string {
+	commands := make(map[string][]string)
+	for _, c := range commandsBelow(root) {
+		if f := c.Flags().Lookup("output"); f != nil {
+			formats := strings.TrimPrefix(flagSyntax(f), "--output ")
+			commands[formats] = append(commands[formats], asCode(strings.TrimPrefix(c.CommandPath(), "selkie ")))
+		}
+	}
+	rows := [][]string{{"Formats", "Commands"}}
+	for _, formats := range slices.Sorted(maps.Keys(commands)) {
+		rows = append(rows, []string{asCode(formats), strings.Join(commands[formats], ", ")})
+	}
+	return "\n## Output formats\n\n`-o` or `--output` chooses the format. The first one is the default.\n\n" + markdownTable(rows)
 }
 
 // referenceOfTopics returns the help topic that applies to all commands. The others have pages in
@@ -216,15 +244,21 @@ func fetchMetrics(t *testing.T, endpoint string) string {
 func referenceOfMetrics(t *testing.T) string {
 	family := regexp.MustCompile(`(?m)^# HELP (selkie_\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)`)
 	label := regexp.MustCompile(`(\w+)="`)
-	rows := [][]string{{"Metric", "Type", "Labels", "Meaning"}}
+	rows := [][]string{{"Metric", "Labels", "Meaning"}}
 	for _, m := range family.FindAllStringSubmatch(scrapeAgent(t), -1) {
+		wantType := "gauge"
+		if strings.HasSuffix(m[1], "_total") {
+			wantType = "counter"
+		}
+		assert.Equal(t, "the type of "+m[1], m[3], wantType)
 		var labels []string
 		for _, l := range label.FindAllStringSubmatch(m[4], -1) {
 			labels = append(labels, asCode(l[1]))
 		}
-		rows = append(rows, []string{asCode(m[1]), m[3], strings.Join(labels, ", "), m[2]})
+		rows = append(rows, []string{asCode(m[1]), strings.Join(labels, ", "), m[2]})
 	}
 	return "# Metrics\n\nAn agent serves these metrics at `/metrics`, beside the usual `go_*` and `process_*` metrics. " +
+		"Those whose names end in `_total` are counters, and the others are gauges. " +
 		"[Monitoring](../agent/monitoring.md#prometheus) shows how to scrape them. The `selkie_dns_*` metrics need `--dns`, and " +
 		"`selkie_leader_*` and `selkie_lease_*` appear only in a cluster that uses [leases](../library/leases.md). " +
 		"A program that [registers the collector](../library/admin.md#export-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_health_level`, `selkie_hook_*`, `selkie_dns_*`, `selkie_key_retired_seconds`, `selkie_leader_*` and `selkie_lease_*`.\n\n" +
