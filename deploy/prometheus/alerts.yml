@@ -169,7 +169,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.instance }} reaches some members only through others'
-      description: "Requests between them time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
+      description: "Your programs' own connections between them may time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
   - alert: SelkieSendErrors
     expr: rate(selkie_send_errors_total[5m]) > 1
     for: 5m

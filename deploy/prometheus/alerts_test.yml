@@ -313,15 +313,15 @@ tests:
     - exp_labels: {job: selkie, instance: default, severity: warning}
       exp_annotations:
         summary: default reaches some members only through others
-        description: "Requests between them time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
+        description: "Your programs' own connections between them may time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
     - exp_labels: {job: selkie, instance: tls, severity: warning}
       exp_annotations:
         summary: tls reaches some members only through others
-        description: "Requests between them time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
+        description: "Your programs' own connections between them may time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
     - exp_labels: {job: selkie, instance: udp, severity: warning}
       exp_annotations:
         summary: udp reaches some members only through others
-        description: "Requests between them time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
+        description: "Your programs' own connections between them may time out. 'selkie reachability' shows the broken paths, best on a member without this alert."
 
 - name: a tenth of the packets is lost, or a cut lasts four minutes
   interval: 1m
