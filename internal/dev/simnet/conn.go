@@ -111,6 +111,9 @@ func (c *conn) Write(b []byte) (written int, err error) {
 	return written, nil
 }
 
+// KeepAlive does nothing, but shows a node that the connection has the buffers of a socket.
+func (c *conn) KeepAlive(time.Duration) {}
+
 var errReset = &net.OpError{Op: "transfer", Net: "tcp", Err: syscall.ECONNRESET}
 
 // await waits until a condition holds, and releases the mutex meanwhile. It fails at the deadline,

@@ -218,7 +218,7 @@ func (l *line) startPipe(r *route) {
 		return
 	}
 	r.senders++
-	if len(r.queue) == 1 && !l.hasCompany(r) && r.unheard+pipeRoom <= directRoom {
+	if len(r.queue) == 1 && !l.hasCompany(r) && r.takesAtOnce() {
 		l.writeBatch(r)
 	}
 	if len(r.queue) == 0 {
@@ -227,6 +227,11 @@ func (l *line) startPipe(r *route) {
 	}
 	r.isWritersTurn = true
 	chans.Signal(r.wake)
+}
+
+// takesAtOnce reports whether a write cannot block, which would hold a caller beyond its deadline.
+func (p *pipe) takesAtOnce() bool {
+	return p.conn.HasBuffer() && p.unheard+pipeRoom <= directRoom
 }
 
 // hasCompany reports whether more frames are likely to follow at once.

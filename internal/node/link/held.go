@@ -12,6 +12,10 @@ import (
 // the other ends. One goroutine may read while another writes.
 type Held struct{ stream *Stream }
 
+// A tcpStream is a stream that a socket carries. Those in memory are none, and those of a user's
+// transport need not be.
+type tcpStream interface{ KeepAlive(time.Duration) }
+
 const (
 	// maxHeldMessage bounds the bytes of a message on a held stream.
 	maxHeldMessage = MaxHeader + 256
@@ -40,7 +44,7 @@ func (s *Streams) Hold(ctx context.Context, to swim.ID, question []byte) (*Held,
 		_ = conn.Close()
 		return nil, Message{}, err
 	}
-	if tcp, ok := conn.(interface{ KeepAlive(time.Duration) }); ok {
+	if tcp, ok := conn.(tcpStream); ok {
 		tcp.KeepAlive(heldKeepAlive)
 	}
 	return opened.Hold(), answer, nil

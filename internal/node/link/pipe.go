@@ -65,6 +65,12 @@ func (p *Pipe) Read() (Message, error) {
 	return m, err
 }
 
+// HasBuffer reports whether small writes are known to return before the other side reads them.
+func (p *Pipe) HasBuffer() bool {
+	_, isTCP := p.held.stream.conn.(tcpStream)
+	return isTCP
+}
+
 // Write sends an encoded message. It fails once the keys have changed.
 func (p *Pipe) Write(message []byte) error {
 	if !p.streams.HasKeysInUse(p.held) {
