@@ -28,17 +28,31 @@ func (n *Node) refuseConflict(ctx context.Context, at netip.AddrPort, member ID)
 	conflict, err := n.findConflict(ctx, at, member)
 	switch {
 	case conflict != nil:
-		return &insight.ConflictError{Reason: fmt.Sprintf(
-			"%v is in another cluster, which has another value for the key %q of the map %q",
-			at, conflict.Key, conflict.Map)}
-	case err != nil && n.maps.wereSaved && n.maps.storage.IsImplicit():
-		return &insight.ConflictError{Reason: fmt.Sprintf(
-			"the maps that this agent has restored cannot be compared with those of %v, "+
-				"which may run an earlier release or accept no connections (%v)", at, err)}
+		return &insight.ConflictError{Advice: conflictAdvice, Reason: fmt.Sprintf(
+			"%v disagrees with this agent about the key %q of the map %q, "+
+				"and nothing shows that the two are of one cluster", at, conflict.Key, conflict.Map)}
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case n.maps.wereSaved && n.maps.storage.IsImplicit():
+		return &insight.ConflictError{Advice: comparisonAdvice, Reason: fmt.Sprintf(
+			"the maps that this agent has restored cannot be compared with those of %v", at)}
 	}
 	// A node that has restored nothing unasked must still be able to join a member of release 0.11.
+	n.loop.Log().Warn("joining a member whose maps cannot be compared with ours", "member", at, "error", err)
 	return nil
 }
+
+const (
+	conflictAdvice = `The agent has not joined that member, because the later write of each key would win.
+To discard the maps of one side, stop its agents, and delete the file 'maps' in the directory of each. 'selkie info' names it.
+To merge the maps, use 'selkie join --force'.`
+
+	comparisonAdvice = `The agent has not joined that member, which runs an earlier release, accepts no connections or is too busy.
+If the maps of both sides belong together, use 'selkie join --force'.
+To discard those of this agent, stop it, and delete the file 'maps' in the directory that 'selkie info' names.`
+)
 
 // findConflict returns an entry of ours for which the cluster of a member has another value, or
 // nil.

@@ -1,6 +1,9 @@
 package insight
 
 // A ConflictError says why a join could overwrite values of the maps.
-type ConflictError struct{ Reason string }
+type ConflictError struct {
+	Reason string
+	Advice string // Advice has the operator's ways on, in whole sentences.
+}
 
-func (e *ConflictError) Error() string { return "selkie: " + e.Reason }
+func (e *ConflictError) Error() string { return "selkie: " + e.Reason + "\n" + e.Advice }

@@ -179,3 +179,27 @@ func TestOnlyRestoredMapsNeedAComparison(t *testing.T) {
 		wantAllKept(t, "100", 2, cluster[0], fresh)
 	})
 }
+
+func TestAMemberThatHasLeftIsNoStranger(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cluster := w.cluster(2, seeds(0))
+		assert.Must(t, cluster[1].Leave(w.within(10*time.Second)))
+		cluster[0].setRate("200")
+		assert.Must(t, w.operatorJoin(cluster[1], 0))
+		wantRate(t, "200", cluster...)
+	})
+}
+
+func TestAJoinThatEndsDuringTheComparisonSaysSo(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cluster := w.cluster(1)
+		experiment := w.restoredExperiment()
+		nodetest.Cut(w.network, simnet.TCP, func(_, _ netip.AddrPort) bool { return true })
+		err := insight.Of(experiment[0].Node).JoinUnlessConflict(w.within(time.Second), []string{addr(0).String()})
+		if want := addr(0).String() + " has answered"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the join has returned %v, want an error with %q", err, want)
+		}
+		time.Sleep(time.Minute)
+		wantMembers(t, 1, cluster...)
+	})
+}

@@ -139,7 +139,10 @@ func (d *Finder) noSeed(sources []*source, began time.Time, cause error) error {
 				e.retried = append(e.retried, c.ID.Addr().String())
 			}
 		}
-		if t := setOf(sources).Status(); !t.IsEmpty() {
+		if at, isPending := sources[0].screening.firstPending(); isPending {
+			e.text = fmt.Sprintf("selkie: %v has answered, but its maps could not be compared with ours in %s",
+				at, seconds(time.Since(began)))
+		} else if t := setOf(sources).Status(); !t.IsEmpty() {
 			e.text += ": " + d.explain(t)
 		} else {
 			e.text += ": all addresses are those of this node"

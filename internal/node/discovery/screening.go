@@ -42,11 +42,10 @@ func newScreening(screen Screen) *screening {
 	return &screening{screen: screen, verdicts: make(map[swim.Addr]verdict)}
 }
 
-// isStranger reports whether only a join would bring the node together with a member. The core
-// finds a member that is down by itself.
+// isStranger reports whether a member is not known to be of our cluster.
 func (d *Finder) isStranger(member swim.ID) bool {
-	known, isKnown := d.core.Member(member.Addr())
-	return member.Addr() != d.core.Self().ID.Addr() && (!isKnown || known.State == swim.Left)
+	_, isKnown := d.core.Member(member.Addr())
+	return member.Addr() != d.core.Self().ID.Addr() && !isKnown
 }
 
 // mayJoin reports whether the node may announce itself to the member that has answered at an
@@ -80,6 +79,20 @@ func (d *Finder) mayJoin(s *source, c *seedset.Contact, member swim.ID) bool {
 
 // hasAnswer reports whether a stranger has answered at an address.
 func (s *screening) hasAnswer(at swim.Addr) bool { return s != nil && s.verdicts[at] != unscreened }
+
+// firstPending returns the lowest address whose member is still being screened.
+func (s *screening) firstPending() (first netip.AddrPort, isPending bool) {
+	if s == nil {
+		return first, false
+	}
+	for at, v := range s.verdicts {
+		if v == pending && (!isPending || at.AddrPort().Compare(first) < 0) {
+			first = at.AddrPort()
+			isPending = true
+		}
+	}
+	return first, isPending
+}
 
 // isRefused reports whether the member at an address did not pass.
 func (s *screening) isRefused(at swim.Addr) bool { return s != nil && s.verdicts[at] == refused }
