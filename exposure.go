@@ -74,7 +74,7 @@ func (c *Config) usersOf(transport Transport, log *slog.Logger) *link.Users {
 		return nil
 	}
 	var users *link.Users
-	kernel, err := sockowner.Open()
+	kernel, err := sockowner.Open(at.Addr())
 	if err == nil {
 		_, hasStreams := transport.(StreamTransport)
 		users, err = link.NewUsers(kernel, at, hasUDPSocket(transport), hasStreams)

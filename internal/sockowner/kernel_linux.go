@@ -47,8 +47,9 @@ type Kernel struct {
 	buffer [256]byte
 }
 
-// Open returns the kernel for the network namespace of the calling thread.
-func Open() (*Kernel, error) {
+// Open returns the kernel for the network namespace of the calling thread. The loopback address
+// matters only on other systems.
+func Open(netip.Addr) (*Kernel, error) {
 	const kind = syscall.SOCK_DGRAM | syscall.SOCK_CLOEXEC | syscall.SOCK_NONBLOCK
 	fd, err := syscall.Socket(syscall.AF_NETLINK, kind, syscall.NETLINK_INET_DIAG)
 	if err != nil {

@@ -40,6 +40,7 @@ var rooms = []room{
 	{path: "internal/node/pathcheck/reach", ours: []string{"swim"}, noWorld: true},
 	{path: "internal/dev", ours: []string{".", "swim", "foca", "transport", "client", "internal"}},
 	{path: "internal/keyfile", ours: []string{"transport/sealed", "internal/input", "internal/nokey"}, noWorld: true},
+	{path: "internal/sockowner", ours: []string{"internal/socktable"}},
 	{path: "internal/departure", ours: []string{"swim"}},
 	{path: "internal/statefile", ours: []string{"swim", "internal/departure", "internal/durable"}},
 	{path: "internal/inspect", ours: []string{"swim", "internal/tcplink"}, noWorld: true},

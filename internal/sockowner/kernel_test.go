@@ -1,17 +1,24 @@
+//go:build linux || darwin || freebsd || windows
+
 package sockowner
 
 import (
+	"errors"
 	"net"
 	"net/netip"
 	"os"
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/socktable"
 )
 
 func open(t *testing.T) *Kernel {
 	t.Helper()
-	kernel, err := Open()
+	kernel, err := Open(netip.MustParseAddr("127.0.0.1"))
+	if errors.Is(err, socktable.ErrHidden) {
+		t.Skip(err)
+	}
 	assert.Must(t, err)
 	t.Cleanup(func() { assert.Must(t, kernel.Close()) })
 	return kernel
@@ -19,11 +26,14 @@ func open(t *testing.T) *Kernel {
 
 func addrOf(a net.Addr) netip.AddrPort { return netip.MustParseAddrPort(a.String()) }
 
+// ourUID returns the UID of this process. On Windows, os.Geteuid returns -1 and the UID is 0.
+func ourUID() UID { return UID(max(os.Geteuid(), 0)) }
+
 func wantOurs(t *testing.T, what string) func(UID, error) {
 	return func(owner UID, err error) {
 		t.Helper()
 		assert.Must(t, err)
-		assert.Equal(t, "the owner of "+what, owner, UID(os.Geteuid()))
+		assert.Equal(t, "the owner of "+what, owner, ourUID())
 	}
 }
 
