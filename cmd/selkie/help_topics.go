@@ -80,9 +80,10 @@ and two successes healthy. A result that contradicts its state is checked again 
 seconds. Other members see only a short reason for a failure; output and response bodies go
 to the log.
 
-On Linux, a service is also unusable if its server listens only on loopback or at another
-address, or if it has no health check and has stopped listening. --forwarded-port exempts a
-port whose callers a firewall or a proxy passes on.
+A service is also unusable if its server listens only on loopback or at another address, or
+if it has no health check and has stopped listening. The agent can tell that on Linux, macOS,
+FreeBSD and Windows. --forwarded-port exempts a port whose callers a firewall or a proxy
+passes on.
 
 --check-option web.KEY=VALUE changes the checks of a service, or with web:8080.KEY one:
 

@@ -3,10 +3,11 @@ package ports
 import (
 	"context"
 	"errors"
-	"net"
 	"net/netip"
 	"syscall"
 	"time"
+
+	"github.com/selkie-go/selkie/transport/stream"
 )
 
 // A System is the machine whose ports are watched. Any goroutine may call it.
@@ -39,8 +40,10 @@ func (Kernel) Connect(ctx context.Context, to netip.AddrPort) Answer {
 	if !isLocal(to.Addr()) {
 		return Unknown
 	}
-	dialer := net.Dialer{Timeout: connectTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", to.String())
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	// Unlike a dial of package net, this one learns of a refusal in time on Windows too.
+	conn, err := stream.Dial(ctx, netip.AddrPort{}, to, stream.Limits{})
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return Refused

@@ -3,6 +3,8 @@ package ports
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/selkie-go/selkie/internal/socktable"
 )
 
 // A Socket is a TCP socket that listens, or a UDP socket that takes datagrams from anybody.
@@ -16,13 +18,7 @@ type Socket struct {
 
 // serves reports whether the socket gets what is sent to an address of its machine.
 func (s Socket) serves(ip netip.Addr) bool {
-	switch s.IP {
-	case netip.IPv4Unspecified():
-		return ip.Is4()
-	case netip.IPv6Unspecified():
-		return ip.Is6() || !s.IsV6Only
-	}
-	return s.IP == ip
+	return socktable.Serves(s.IP, s.IsV6Only, ip)
 }
 
 // A Table has the sockets of some ports at one moment.
