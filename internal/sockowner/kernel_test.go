@@ -37,32 +37,31 @@ func wantOurs(t *testing.T, what string) func(UID, error) {
 	}
 }
 
-func TestOwnersOfSockets(t *testing.T) {
-	for _, bind := range []string{"127.0.0.1:0", "[::1]:0"} {
-		t.Run(bind, func(t *testing.T) {
-			kernel := open(t)
-			var config net.ListenConfig
-			listener, err := config.Listen(t.Context(), "tcp", bind)
-			if err != nil {
-				t.Skip(err)
-			}
-			defer listener.Close()
-			at := addrOf(listener.Addr())
-			wantOurs(t, "the listener")(kernel.TCP(at, netip.AddrPort{}))
+func TestOwnersOfIPv4Sockets(t *testing.T) { checkOwners(t, "127.0.0.1:0") }
+func TestOwnersOfIPv6Sockets(t *testing.T) { checkOwners(t, "[::1]:0") }
 
-			caller, err := new(net.Dialer).DialContext(t.Context(), "tcp", at.String())
-			assert.Must(t, err)
-			wantOurs(t, "the caller")(kernel.TCP(addrOf(caller.LocalAddr()), at))
-			assert.Must(t, caller.Close())
-			_, err = kernel.TCP(addrOf(caller.LocalAddr()), at)
-			assert.WantError(t, "a caller that has closed its socket", err, ErrNoSocket)
-
-			socket, err := config.ListenPacket(t.Context(), "udp", bind)
-			assert.Must(t, err)
-			wantOurs(t, "the UDP socket")(kernel.UDP(addrOf(socket.LocalAddr()), at))
-			assert.Must(t, socket.Close())
-		})
+func checkOwners(t *testing.T, bind string) {
+	kernel := open(t)
+	var config net.ListenConfig
+	listener, err := config.Listen(t.Context(), "tcp", bind)
+	if err != nil {
+		t.Skip(err)
 	}
+	defer listener.Close()
+	at := addrOf(listener.Addr())
+	wantOurs(t, "the listener")(kernel.TCP(at, netip.AddrPort{}))
+
+	caller, err := new(net.Dialer).DialContext(t.Context(), "tcp", at.String())
+	assert.Must(t, err)
+	wantOurs(t, "the caller")(kernel.TCP(addrOf(caller.LocalAddr()), at))
+	assert.Must(t, caller.Close())
+	_, err = kernel.TCP(addrOf(caller.LocalAddr()), at)
+	assert.WantError(t, "a caller that has closed its socket", err, ErrNoSocket)
+
+	socket, err := config.ListenPacket(t.Context(), "udp", bind)
+	assert.Must(t, err)
+	wantOurs(t, "the UDP socket")(kernel.UDP(addrOf(socket.LocalAddr()), at))
+	assert.Must(t, socket.Close())
 }
 
 func TestAClosedKernelAnswersNothing(t *testing.T) {
