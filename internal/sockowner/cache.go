@@ -9,7 +9,7 @@ import (
 )
 
 // This file limits how often a table is read. Each read earns a rest in proportion to its duration,
-// so neither a flood of questions nor a slow kernel makes a node read all the time.
+// so that a flood of questions does not make a node read all the time. Only one read runs at a time.
 
 const (
 	// maxAge is for how long a snapshot counts as recent.
@@ -20,6 +20,8 @@ const (
 	maxRest = 2 * time.Second
 	// maxOwedRest is how much rest may be put off, so that a burst of new members is not delayed.
 	maxOwedRest = time.Second
+	// maxWait limits the rest for which a connection waits, so that its handshake ends in time.
+	maxWait = 50 * time.Millisecond
 	// maxMissed is how many addresses are remembered as missed.
 	maxMissed = 4096
 )
@@ -72,14 +74,14 @@ func (c *cache) afterMiss(at netip.AddrPort) snapshot {
 	return c.latest
 }
 
-// fresh returns a snapshot whose read has begun after the call. It waits while the cache rests, and
-// all callers that wait share one read.
+// fresh returns a snapshot whose read has begun after the call. It waits briefly if the cache
+// rests, and all callers that wait share one read.
 func (c *cache) fresh() snapshot {
 	tooOld := c.begun.Load()
 	c.lock()
 	defer c.unlock()
 	if c.latest.number <= tooOld {
-		time.Sleep(c.dueRest())
+		time.Sleep(min(c.dueRest(), maxWait))
 		c.refresh()
 	}
 	return c.latest
@@ -105,7 +107,7 @@ func (c *cache) refresh() {
 	next.ended = time.Now()
 	c.latest = next
 
-	owed := max(c.restEnds.Sub(began), 0)
+	owed := min(max(c.restEnds.Sub(began), 0), maxOwedRest)
 	earned := min(restFactor*next.ended.Sub(began), maxRest)
 	c.restEnds = next.ended.Add(owed + earned)
 }

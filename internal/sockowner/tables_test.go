@@ -151,22 +151,37 @@ func TestDatagramsDoNotCostAReadEach(t *testing.T) {
 }
 
 func TestFloodsLeaveMostOfTheTimeFree(t *testing.T) {
-	for _, readTime := range []time.Duration{time.Millisecond, 300 * time.Millisecond} {
-		for name, ask := range map[string]func(*tables, netip.AddrPort, netip.AddrPort) (UID, error){
-			"datagrams": (*tables).UDP, "connections": (*tables).TCP,
-		} {
-			synctest.Test(t, func(t *testing.T) {
-				m := &machine{readTime: readTime}
-				kernel := m.tables()
-				began := time.Now()
-				for port := uint16(1); time.Since(began) < 20*time.Second; port++ {
-					ask(kernel, netip.AddrPortFrom(peer.Addr(), port), node)
-					time.Sleep(time.Millisecond)
-				}
-				assert.AtMost(t, "the time of the reads for "+name, time.Duration(m.reads)*readTime, time.Since(began)/4)
-			})
-		}
+	for name, c := range map[string]struct {
+		ask      func(*tables, netip.AddrPort, netip.AddrPort) (UID, error)
+		readTime time.Duration
+	}{
+		"datagrams":                  {(*tables).UDP, time.Millisecond},
+		"datagrams with a slow read": {(*tables).UDP, 300 * time.Millisecond},
+		"connections":                {(*tables).TCP, 10 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &machine{readTime: c.readTime}
+			kernel := m.tables()
+			began := time.Now()
+			for port := uint16(1); time.Since(began) < 20*time.Second; port++ {
+				c.ask(kernel, netip.AddrPortFrom(peer.Addr(), port), node)
+				time.Sleep(time.Millisecond)
+			}
+			assert.AtMost(t, "the time of the reads for "+name, time.Duration(m.reads)*c.readTime, time.Since(began)/4)
+		})
 	}
+}
+
+func TestRestsDoNotStallHandshakes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &machine{readTime: 500 * time.Millisecond}
+		kernel := m.tables()
+		for range 10 {
+			began := time.Now()
+			kernel.TCP(peer, node)
+			assert.AtMost(t, "the time of an answer", time.Since(began), m.readTime+maxWait)
+		}
+	})
 }
 
 func TestConnectionsThatWaitShareOneRead(t *testing.T) {
