@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// Busy neighbours share an open stream, which must not carry their calls across a partition in a
-// user's test. A stream in memory has no buffer, and must not hold the caller beyond its deadline.
+// Faults in memory spare open streams. If busy neighbours shared one, it would carry their calls
+// across the partition of a user's test.
 func TestAPartitionInMemoryStopsTheCallsOfBusyNeighbours(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()

@@ -40,9 +40,8 @@ type Network struct {
 	// Lost reports whether a datagram gets lost. It is called once for each, never concurrently, and
 	// must not call the network. If nil, none is lost.
 	Lost func(from, to netip.AddrPort) bool
-	// CutStream reports whether the streams that one address dials to another are cut. Then Dial
-	// waits until its context ends, and the writes of both sides of an open stream wait until the
-	// cut ends. It is called as Lost is, for each Dial and write. If nil, none is cut.
+	// CutStream reports whether a new stream gets lost. Then Dial waits until its context ends. It is
+	// called as Lost is. If nil, none is lost.
 	CutStream func(from, to netip.AddrPort) bool
 	// Latency is the time until a datagram arrives or a stream is open.
 	Latency time.Duration

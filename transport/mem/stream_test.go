@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -265,41 +264,5 @@ func TestManyMayDialWhileOthersClose(t *testing.T) {
 			server.Wait()
 		}
 		dialers.Wait()
-	})
-}
-
-func TestAnOpenStreamStallsWhileItIsCut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := mem.NewNetwork()
-		a, b := listen(t, n, atA), listen(t, n, atB)
-		near := dial(t, a, atB)
-		far, err := b.Accept()
-		assert.Must(t, err)
-		n.Change(func(n *mem.Network) {
-			n.CutStream = func(from, _ netip.AddrPort) bool { return from == atA }
-		})
-		go func() { _, _ = io.Copy(io.Discard, near) }()
-		go func() { _, _ = io.Copy(io.Discard, far) }()
-
-		for _, side := range []net.Conn{near, far} {
-			assert.Must(t, side.SetDeadline(time.Time{}))
-			assert.Must(t, side.SetWriteDeadline(time.Now().Add(time.Second)))
-			_, err = side.Write([]byte("lost"))
-			assert.WantError(t, "a write with a deadline", err, os.ErrDeadlineExceeded)
-			assert.Must(t, side.SetWriteDeadline(time.Time{}))
-		}
-
-		start := time.Now()
-		time.AfterFunc(time.Minute-time.Millisecond, func() {
-			n.Change(func(n *mem.Network) { n.CutStream = nil })
-		})
-		_, err = near.Write([]byte("late"))
-		assert.Must(t, err)
-		wantTook(t, start, time.Minute)
-
-		n.Change(func(n *mem.Network) { n.CutStream = func(_, _ netip.AddrPort) bool { return true } })
-		time.AfterFunc(time.Second, func() { _ = near.Close() })
-		_, err = near.Write([]byte("never"))
-		assert.WantError(t, "a write that Close ends", err, io.ErrClosedPipe)
 	})
 }

@@ -111,7 +111,7 @@ func (c *conn) Write(b []byte) (written int, err error) {
 	return written, nil
 }
 
-// KeepAlive does nothing, but shows a node that the connection has the buffers of a socket.
+// KeepAlive does nothing, but shows a node that the connection stands for a socket.
 func (c *conn) KeepAlive(time.Duration) {}
 
 var errReset = &net.OpError{Op: "transfer", Net: "tcp", Err: syscall.ECONNRESET}

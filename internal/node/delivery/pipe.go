@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"runtime"
 	"time"
 
@@ -143,8 +144,17 @@ func (l *line) openPipe(ctx context.Context, to swim.ID, first []byte, mustBeNea
 			return nil, err
 		}
 	}
-	return l.client.Streams().OpenPipe(ctx, to, first)
+	conn, err := l.client.Streams().OpenPipe(ctx, to, first)
+	if err == nil && mustBeNear && !conn.IsSocket() {
+		conn.Close()
+		return nil, errNoSocket
+	}
+	return conn, err
 }
+
+// errNoSocket means that a pipe would save no system calls. In memory it would also carry calls
+// across the partition of a test, which spares open streams.
+var errNoSocket = errors.New("no socket carries the stream")
 
 // ServePipe serves a stream that begins with a batch, until it breaks. The node closes a pipe that
 // it does not want.
@@ -231,7 +241,7 @@ func (l *line) startPipe(r *route) {
 
 // takesAtOnce reports whether a write cannot block, which would hold a caller beyond its deadline.
 func (p *pipe) takesAtOnce() bool {
-	return p.conn.HasBuffer() && p.unheard+pipeRoom <= directRoom
+	return p.conn.IsSocket() && p.unheard+pipeRoom <= directRoom
 }
 
 // hasCompany reports whether more frames are likely to follow at once.

@@ -65,8 +65,9 @@ func (p *Pipe) Read() (Message, error) {
 	return m, err
 }
 
-// HasBuffer reports whether small writes are known to return before the other side reads them.
-func (p *Pipe) HasBuffer() bool {
+// IsSocket reports whether a socket carries the pipe. Only then are small writes known to return
+// before the other side reads them.
+func (p *Pipe) IsSocket() bool {
 	_, isTCP := p.held.stream.conn.(tcpStream)
 	return isTCP
 }
