@@ -1,5 +1,7 @@
 package insight
 
+import "log/slog"
+
 // A ConflictError says why a join could overwrite values of the maps.
 type ConflictError struct {
 	Reason string
@@ -7,3 +9,6 @@ type ConflictError struct {
 }
 
 func (e *ConflictError) Error() string { return "selkie: " + e.Reason + "\n" + e.Advice }
+
+// LogValue keeps the advice out of the log.
+func (e *ConflictError) LogValue() slog.Value { return slog.StringValue(e.Reason) }

@@ -190,6 +190,19 @@ func TestAMemberThatHasLeftIsNoStranger(t *testing.T) {
 	})
 }
 
+func TestAnotherClusterAtTheAddressOfAMemberThatHasLeftIsScreened(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cluster := w.cluster(2, seeds(0))
+		assert.Must(t, cluster[1].Leave(w.within(10*time.Second)))
+		stopAll(cluster[1:])
+		time.Sleep(time.Minute)
+		other := w.start(1)
+		other.setRate("1")
+		wantRefusal(t, w.operatorJoin(cluster[0], 1), `"rate"`)
+		wantRate(t, "100", cluster[0])
+	})
+}
+
 func TestAJoinThatEndsDuringTheComparisonSaysSo(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		cluster := w.cluster(1)

@@ -140,8 +140,7 @@ func (d *Finder) noSeed(sources []*source, began time.Time, cause error) error {
 			}
 		}
 		if at, isPending := sources[0].screening.firstPending(); isPending {
-			e.text = fmt.Sprintf("selkie: %v has answered, but its maps could not be compared with ours in %s",
-				at, seconds(time.Since(began)))
+			e.text = fmt.Sprintf("selkie: %v has answered, but its maps could not be compared with ours in time", at)
 		} else if t := setOf(sources).Status(); !t.IsEmpty() {
 			e.text += ": " + d.explain(t)
 		} else {

@@ -42,10 +42,14 @@ func newScreening(screen Screen) *screening {
 	return &screening{screen: screen, verdicts: make(map[swim.Addr]verdict)}
 }
 
-// isStranger reports whether a member is not known to be of our cluster.
+// isStranger reports whether only a join would bring the node together with another process. The
+// core finds a member that is down by itself. The address of one that has left may have been reused.
 func (d *Finder) isStranger(member swim.ID) bool {
-	_, isKnown := d.core.Member(member.Addr())
-	return member.Addr() != d.core.Self().ID.Addr() && !isKnown
+	if member.Addr() == d.core.Self().ID.Addr() {
+		return false
+	}
+	known, isKnown := d.core.Member(member.Addr())
+	return !isKnown || known.State == swim.Left && known.ID != member
 }
 
 // mayJoin reports whether the node may announce itself to the member that has answered at an
