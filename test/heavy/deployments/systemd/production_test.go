@@ -143,6 +143,8 @@ func newProductionSite(t *testing.T) site {
 	s.awaitOutput(jobStep.Block(1))
 
 	t.Log("monitoring")
+	// A machine inherits the packages of the host, but not their directories in /var.
+	s.run("web-1", "if id prometheus; then install -d -o prometheus /var/lib/prometheus; fi")
 	s.follow("web-1", monitorStep.Block(0), monitorStep.Block(1))
 	s.awaitText(query(`count(selkie_members{state="alive"} == 3)`), "3")
 	s.run("web-1", "curl -fsS "+regexp.MustCompile(`http://\S+:9090[\w/]*`).FindString(monitorStep.Text(t))+" | grep -c SelkieAgentGone")
