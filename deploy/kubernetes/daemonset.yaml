@@ -67,8 +67,8 @@ spec:
           httpGet: {path: /readyz, port: admin}
           periodSeconds: 2
           failureThreshold: 1000000 # a restart does not help a pod that waits for its cluster
-        resources: # docs/sizing.md says how much more large maps need
-          requests: {memory: 64Mi}
+        resources: # docs/sizing.md says how much more large maps and many leases need
+          requests: {cpu: 50m, memory: 64Mi}
         livenessProbe:
           httpGet: {path: /livez, port: admin}
           timeoutSeconds: 3

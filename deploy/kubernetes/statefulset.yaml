@@ -56,8 +56,8 @@ spec:
         readinessProbe:
           httpGet: {path: /readyz, port: admin}
           periodSeconds: 2
-        resources: # docs/sizing.md says how much more large maps need
-          requests: {memory: 64Mi}
+        resources: # docs/sizing.md says how much more large maps and many leases need
+          requests: {cpu: 50m, memory: 64Mi}
         livenessProbe:
           httpGet: {path: /livez, port: admin}
           timeoutSeconds: 3
