@@ -30,12 +30,21 @@ func Read(t *testing.T, path string) string {
 // A Section is the text between a heading of a Markdown page and the next heading of any level.
 type Section struct {
 	Page, Heading string
+	Revision      string // Revision names the page's commit. The default is the working tree.
+}
+
+func (s Section) pageText(t *testing.T) string {
+	t.Helper()
+	if s.Revision == "" {
+		return Read(t, s.Page)
+	}
+	return NewShell(t, Repository).Run("git show " + s.Revision + ":" + s.Page)
 }
 
 // Text returns the section as it is written.
 func (s Section) Text(t *testing.T) string {
 	t.Helper()
-	for _, section := range heading.Split(Read(t, s.Page), -1) {
+	for _, section := range heading.Split(s.pageText(t), -1) {
 		if text, ok := strings.CutPrefix(section, s.Heading+"\n"); ok {
 			return text
 		}
@@ -52,6 +61,12 @@ type Block struct {
 
 // Block names a code block of the section.
 func (s Section) Block(index int) Block { return Block{s, index} }
+
+// At returns the block as another revision of the page has it.
+func (b Block) At(revision string) Block {
+	b.Revision = revision
+	return b
+}
 
 // Text returns the code of the block.
 func (b Block) Text(t *testing.T) string {
