@@ -8,19 +8,24 @@ import (
 	"github.com/selkie-go/selkie/test/heavy/deployments/internal/recipe"
 )
 
+func repositoryPath(t *testing.T) string {
+	t.Helper()
+	path, err := filepath.Abs(recipe.Repository)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
 // installRelease installs the latest release with its own manifests and the commands of its own
 // page.
 func (n *namespace) installRelease() {
 	n.t.Helper()
-	repository, err := filepath.Abs(recipe.Repository)
-	if err != nil {
-		n.t.Fatal(err)
-	}
 	n.Run(fmt.Sprintf(`(
 		mkdir release && cd release
 		git -C '%s' archive %s deploy/kubernetes docs/agent/kubernetes.md | tar -x
 		sed -n -e "/^printf 'key=/,+1p" -e '/^kubectl apply -f .*cluster.yaml$/,+1p' docs/agent/kubernetes.md | IMAGE=%s sh -e
-	)`, repository, release, releaseImage))
+	)`, repositoryPath(n.t), release, releaseImage))
 	n.finishRollout()
 }
 
@@ -32,6 +37,23 @@ func (n *namespace) lacksClaims() bool {
 	return running == "" && n.Run(`kubectl create --dry-run=client -f "$MANIFEST"`+claims) != ""
 }
 
+// moveTo replaces the pods with those of an image, as the page says for an upgrade and a rollback.
+func (n *namespace) moveTo(image string) {
+	n.t.Helper()
+	old := n.readyPods()
+	n.Run("IMAGE=" + image)
+	if n.lacksClaims() {
+		n.Follow(replaceSet)
+		n.finishRollout()
+	} else {
+		n.rollOut()
+	}
+	n.wantReplaced(old)
+	if images := n.Run("kubectl get pods -o jsonpath='{.items[*].spec.containers[*].image}' | xargs -n 1 | sort -u"); images != image+"\n" {
+		n.t.Errorf("the pods run %s", images)
+	}
+}
+
 func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
 	t.Parallel()
 	for _, w := range workloads {
@@ -41,22 +63,13 @@ func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
 			n.Follow(w.choose...)
 			n.installRelease()
 			n.writeEntry()
-			key, token, old := n.secret("key"), n.secret("token"), n.readyPods()
+			key, token := n.secret("key"), n.secret("token")
 
 			n.guardEntry()
-			if n.lacksClaims() {
-				n.Follow(replaceSet)
-				n.finishRollout()
-			} else {
-				n.rollOut()
-			}
-			n.wantReplaced(old)
+			n.moveTo(image)
 			n.wantEntry()
 			if n.secret("key") != key || n.secret("token") != token {
 				t.Error("the Secret has changed")
-			}
-			if images := n.Run("kubectl get pods -o jsonpath='{.items[*].spec.containers[*].image}' | xargs -n 1 | sort -u"); images != image+"\n" {
-				t.Errorf("the pods run %s", images)
 			}
 			if w.name != daemonSet.name {
 				n.wantEntryAfterAStopOfAllPods()
