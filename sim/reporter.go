@@ -39,6 +39,9 @@ type nodeHistory struct {
 	firstLife        uint32
 	startedAsEarlier bool
 
+	// suspectedStopped is the latest record that somebody suspected while no process ran here.
+	suspectedStopped swim.Member[ID]
+
 	hadNoRecords  bool // The process started without a saved state.
 	lostOwnRecord bool // The process started from a saved state that had lost its own record.
 
@@ -70,8 +73,10 @@ func (c *reporter) began(n *Node, b Boot) {
 	self := n.core.Self()
 	c.noteRestart(n)
 	c.endNews(n, NewsCrash, NewsLeave, NewsStart, NewsMetadata)
+	suspected := c.of(n).suspectedStopped
 	*c.of(n) = nodeHistory{open: c.of(n).open, started: c.w.now, ended: c.of(n).ended, newest: c.of(n).newest, life: self.ID.Life, raised: c.w.now}
 	c.of(n).noteLife(self.ID.Life)
+	c.of(n).suspectedStopped = suspected
 	c.of(n).firstLife = self.ID.Life
 	c.of(n).startedAsEarlier = c.of(n).reused || c.of(n).ties
 	c.of(n).hadNoRecords = len(b.Known) == 0
