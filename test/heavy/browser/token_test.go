@@ -186,6 +186,7 @@ func writeToken(t *testing.T, dir, name, token string) string {
 // asksForToken waits for the dialog, whose field must be empty and have the focus.
 func (b *tab) asksForToken(status, reason string) {
 	b.t.Helper()
+	b.has(`document.getElementById("login").open`, "true")
 	b.has(`document.querySelector("#login[open] #refusal")?.textContent`, reason)
 	b.has("document.activeElement.id", "token")
 	b.has("document.title", status)
