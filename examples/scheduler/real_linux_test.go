@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/base64"
 	"fmt"
 	"os"
 	"os/exec"
@@ -31,6 +32,9 @@ func BenchmarkScheduler(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("it needs an idle machine: set SELKIE_REAL=1")
 	}
+	keyFile := filepath.Join(b.TempDir(), "key")
+	assert.Must(b, os.WriteFile(keyFile, []byte(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32)))), 0o600))
+	b.Setenv("SELKIE_KEY_FILE", keyFile)
 	for _, s := range scenarios {
 		b.Run(s.name, func(b *testing.B) {
 			var sum tally
