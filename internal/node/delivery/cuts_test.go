@@ -189,3 +189,15 @@ func TestFullQueueCausesFewRepeats(t *testing.T) {
 		time.Sleep(calls * work) // The receiver empties its queue.
 	})
 }
+
+// Without UDP, a stream is given up only when it is stuck, which takes three seconds.
+func TestLargeCallsOverTCPCrossACut(t *testing.T) {
+	t.Parallel()
+	for _, l := range []load{{size: 50_000}, {answer: 50_000}} {
+		inWorld(t, 4, func(w *world) {
+			time.AfterFunc(time.Second, func() { w.cut(both, between) })
+			l.rate, l.lasts, l.timeout = 20, 3*time.Second, 4*time.Second
+			w.runWhole(l)
+		}, nodetest.OverTCP(t, tcp.Config{}))
+	}
+}

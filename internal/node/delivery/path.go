@@ -37,6 +37,8 @@ const (
 	cutProbes = 4
 	// After hopelessProbes, the streams that are under way are given up in favour of the detour.
 	hopelessProbes = 8
+	// Without UDP, the member must also have been silent for hopelessSilence.
+	hopelessSilence = 3 * time.Second
 	// maxProbePause is the longest time between two probes on a short path.
 	maxProbePause = time.Second
 )

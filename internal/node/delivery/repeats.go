@@ -136,7 +136,7 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 	if c.needsStream && (c.jam != noJam || l.lacksStreams) {
 		l.probeStream(now)
 	}
-	if c.needsStream && r != nil && r == l.detour && l.givesUpStream(c) {
+	if c.needsStream && r != nil && r == l.detour && l.givesUpStream(c, now) {
 		if c.endStream != nil {
 			c.endStream()
 		}
@@ -151,6 +151,9 @@ func (l *line) repeat(c *call, now swim.Instant) time.Duration {
 	}
 	if c.needsStream && (r == nil || c.stage == fetching) {
 		r = l.smallRoute() // A poll reminds the member to keep the answer.
+		if r == l.detour && c.isOnStream {
+			r = &l.datagrams // The member would send the answer a second time, by the detour.
+		}
 	}
 	if c.isPutOff && !c.expectsReply && !l.retries.take(now) {
 		return c.pause/2 + rand.N(c.pause)

@@ -140,9 +140,18 @@ func (l *line) noteStuck(number uint64, isConnected bool) {
 }
 
 // givesUpStream reports whether the stream of a call should give way to the detour.
-func (l *line) givesUpStream(c *call) bool {
-	if l.silentProbes >= hopelessProbes {
+func (l *line) givesUpStream(c *call, now swim.Instant) bool {
+	if l.silentProbes >= hopelessProbes && !l.mayBeMerelySlow(c, now) {
 		return true
 	}
 	return l.lacksStreams && (!c.isOnStream || c.jam == jamAtDial || c.jam == jamUnderWay && l.hasLostRace)
+}
+
+// mayBeMerelySlow reports whether a full link can explain the silence beside the stream of a call.
+// Without UDP, one lost segment holds up all probes for seconds, so the stream must be stuck too.
+func (l *line) mayBeMerelySlow(c *call, now swim.Instant) bool {
+	if !l.client.OnlyTCP() || !c.isOnStream || c.jam == jamAtDial {
+		return false
+	}
+	return c.jam == noJam || now.Sub(l.heard) < hopelessSilence
 }
