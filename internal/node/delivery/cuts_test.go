@@ -201,3 +201,17 @@ func TestLargeCallsOverTCPCrossACut(t *testing.T) {
 		}, nodetest.OverTCP(t, tcp.Config{}))
 	}
 }
+
+// The cuts begin at each step of the first stream, and so also between its connection and its
+// greeting.
+func TestLargeCallOverTCPCrossesACutWhileItsStreamOpens(t *testing.T) {
+	for delay := time.Millisecond / 2; delay < 8*time.Millisecond; delay += time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			t.Parallel()
+			inWorld(t, 4, func(w *world) {
+				time.AfterFunc(delay, func() { w.cut(both, between) })
+				w.runWhole(load{rate: 1, size: 50_000, lasts: time.Second, timeout: 4 * time.Second})
+			}, nodetest.OverTCP(t, tcp.Config{}))
+		})
+	}
+}

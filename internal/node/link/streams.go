@@ -130,7 +130,8 @@ type Question struct {
 	// firewall.
 	HasData bool
 	// Stuck, if set, is called when no connection opens or none has opened within a second, and
-	// when an open stream has shown no progress for a few seconds.
+	// when an open stream has shown no progress for a few seconds. Without UDP, it is also called
+	// when the greeting is a second late, because a cut may have begun just after the connection.
 	Stuck func(isConnected bool)
 
 	watchdog *watchdog
@@ -197,8 +198,8 @@ func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Que
 			// A busy member still accepts connections at once, and only its greeting is late.
 			isStuck := !isConnected.Load()
 			s.report(to, hasData, isStuck)
-			if isStuck && stuck != nil {
-				stuck(false)
+			if stuck != nil && (isStuck || s.cfg.OnlyTCP) {
+				stuck(!isStuck)
 			}
 		}
 		question.unopened = time.AfterFunc(slowOpening, report)
