@@ -42,6 +42,10 @@ const firstRace = 3
 const streamProbePause, longStreamProbePause = time.Second, 5 * time.Second
 
 // probeStream sends a probe over a stream in the background, unless it has just done so.
+//
+// TODO: Probes and searches compete with large calls for a full link. At 256 kbit/s they make the
+// calls up to a quarter slower. On such a link a transfer is also sometimes sent twice, which the
+// simulated network does not reproduce.
 func (l *line) probeStream(now swim.Instant) {
 	if l.isProbingStream || now < l.streamProbeDue {
 		return
