@@ -22,6 +22,8 @@ const everyOwner = 2 * largeSize
 // A shardKeeper follows the owners as a cache does: it loads and unloads shards as they move.
 type shardKeeper struct {
 	started selkie.ID // the first identity of its process
+	// isByName says that it follows a service, whose keys are hashed with the names of members.
+	isByName bool
 
 	mu     sync.Mutex
 	latest selkie.Ownership
@@ -33,7 +35,7 @@ type shardKeeper struct {
 func (c *cluster) followOwners(ctx context.Context, p *process) {
 	p.keepers = map[string]*shardKeeper{}
 	for _, service := range ownerGroups {
-		keeper := &shardKeeper{started: p.Self().ID, loaded: map[string]bool{}}
+		keeper := &shardKeeper{started: p.Self().ID, isByName: service != "", loaded: map[string]bool{}}
 		p.keepers[service] = keeper
 		snapshots := p.WatchOwners(ctx)
 		if service != "" {
@@ -68,7 +70,13 @@ func (k *shardKeeper) apply(p *process, now selkie.Ownership) *violation {
 		if len(to) > 0 && to[0].Self && before.Owns(shard, 1) && (self.Incarnation > 0 || self.ID != k.started) {
 			continue
 		}
-		if len(from) > 0 && len(to) > 0 && hasOwner(now, from[0]) && hasOwner(before, to[0]) {
+		if len(from) == 0 || len(to) == 0 {
+			continue
+		}
+		if k.isByName && (changesNamesake(before, now, from[0]) || changesNamesake(before, now, to[0])) {
+			continue
+		}
+		if hasOwner(now, from[0]) && hasOwner(before, to[0]) {
 			return violated("owners", "%v sees %s move from %v to %v, neither of which has changed", p, shard, from[0], to[0])
 		}
 	}
@@ -81,6 +89,15 @@ func hasOwner(o selkie.Ownership, m selkie.Member) bool {
 	return slices.ContainsFunc(o.Owners("", everyOwner), func(other selkie.Member) bool {
 		return other.ID == m.ID && other.Name() == m.Name() && weightOf(other) == weightOf(m)
 	})
+}
+
+// changesNamesake reports whether a member shares its name in only one of two snapshots. While it
+// does, its keys follow its address.
+func changesNamesake(before, now selkie.Ownership, m selkie.Member) bool {
+	isNamesake := func(other selkie.Member) bool { return other.ID != m.ID && other.Name() == m.Name() }
+	hadOne := slices.ContainsFunc(before.Owners("", everyOwner), isNamesake)
+	hasOne := slices.ContainsFunc(now.Owners("", everyOwner), isNamesake)
+	return m.Name() != "" && hadOne != hasOne
 }
 
 func weightOf(m selkie.Member) string {
