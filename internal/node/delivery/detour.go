@@ -15,8 +15,9 @@ import (
 type Relays interface {
 	// CallThrough returns the answer of the member to, which is asked by the member via.
 	CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error)
-	// FindRelay asks through a few members at once, and returns the first that brings an answer.
-	FindRelay(ctx context.Context, to swim.ID, question []byte) (via swim.ID, isFound bool)
+	// FindRelay asks through up to count members at once, beginning with the likeliest. It returns
+	// the first that brings an answer.
+	FindRelay(ctx context.Context, to swim.ID, question []byte, count int) (via swim.ID, isFound bool)
 }
 
 // detours is the part of a path that leads through a third member.
@@ -45,7 +46,17 @@ const (
 	maxDetourTimeouts      = 6
 	// maxSearchPause is the longest time between two searches on a short path.
 	maxSearchPause = 4 * time.Second
+	// searchedRelays is how many members a search asks.
+	searchedRelays = 5
 )
+
+// guessDetour asks only the likeliest relay, which is enough for most cuts. It ends before the probe
+// that begins a full search.
+func (l *line) guessDetour() {
+	if !l.isSearching {
+		l.search(1, 3*l.pause, l.detourTimeouts > 0, l.useDetour)
+	}
+}
 
 // searchDetour looks for a member that reaches the peer, unless that was tried a moment ago. A
 // search carries no calls, so that a dead member causes little work for others (rule Q9).
@@ -55,12 +66,12 @@ func (l *line) searchDetour(now swim.Instant) {
 	}
 	l.searchPause = max(min(l.searchPause*3/2, maxSearchPause), 8*l.pause)
 	l.searchDue = now.Add(l.searchPause)
-	l.search(l.searchPause, l.detourTimeouts > 0, l.useDetour)
+	l.search(searchedRelays, l.searchPause, l.detourTimeouts > 0, l.useDetour)
 }
 
-// search asks a few members in the background whether they reach the peer, and passes the first
+// search asks count members in the background whether they reach the peer, and passes the first
 // that does to found. If needsStreams is set, the question is too large for a datagram.
-func (l *line) search(timeout time.Duration, needsStreams bool, found func(via swim.ID)) {
+func (l *line) search(count int, timeout time.Duration, needsStreams bool, found func(via swim.ID)) {
 	l.isSearching = true
 	to := l.peer
 	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
@@ -71,7 +82,7 @@ func (l *line) search(timeout time.Duration, needsStreams bool, found func(via s
 	l.cfg.Go(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		via, isFound := l.cfg.Relays.FindRelay(ctx, to, question)
+		via, isFound := l.cfg.Relays.FindRelay(ctx, to, question, count)
 		l.mu.Lock()
 		defer l.unlock()
 		l.isSearching = false

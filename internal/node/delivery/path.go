@@ -33,8 +33,11 @@ type path struct {
 const (
 	// After streamProbes probes without a reply, a stream is tried too.
 	streamProbes = 1
-	// After cutProbes, other members are asked whether they reach the member.
+	// After cutProbes, one other member is asked whether it reaches the member.
 	cutProbes = 4
+	// After searchProbes, several are asked. By then the silence is longer than the protocol's round
+	// trip, so a path that has only become slow has answered.
+	searchProbes = 7
 	// After hopelessProbes, the streams that are under way are given up in favour of the detour.
 	hopelessProbes = 8
 	// Without UDP, the member must also have been silent for hopelessSilence.
@@ -157,7 +160,11 @@ func (l *line) probe(now swim.Instant) {
 	if l.silentProbes >= streamProbes && l.client.HasSecondWay() {
 		l.probeStream(now)
 	}
-	if l.silentProbes >= cutProbes && !l.isCut && l.moveDue == 0 {
+	switch {
+	case l.isCut || l.moveDue != 0:
+	case l.silentProbes == cutProbes:
+		l.guessDetour()
+	case l.silentProbes >= searchProbes:
 		l.searchDetour(now)
 	}
 	l.schedule(&l.probeDue, now.Add(l.probePause()))

@@ -109,7 +109,7 @@ func (l *line) noteFailedStreamProbe() {
 // race finds out whether streams through a third member are prompt. If they are not, the direct
 // ones are probably slow because our link is full, and a detour would only add to that.
 func (l *line) race() {
-	l.search(8*l.pause, true, func(via swim.ID) {
+	l.search(searchedRelays, 8*l.pause, true, func(via swim.ID) {
 		if l.failedStreamProbes > 0 {
 			l.lacksStreams = true
 			l.hasLostRace = true

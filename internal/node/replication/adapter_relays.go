@@ -9,17 +9,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// otherRelays is how many members FindRelay asks besides the one that the core prefers.
-const otherRelays = 4
-
 // CallThrough returns the answer of the member to, which is asked by the member via.
 func (c *Adapter) CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error) {
 	return c.endpoint.CallThrough(ctx, via, to, question, answerSize)
 }
 
-// FindRelay asks a member through the relay that the core prefers, the one that was found last and
-// a few random ones. It returns the first that brings an answer.
-func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte) (swim.ID, bool) {
+// FindRelay asks a member through up to count relays: the one that the core prefers, the one that
+// was found last, and then random ones. It returns the first that brings an answer.
+func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte, count int) (swim.ID, bool) {
 	preferred, others := c.relaysFor(to)
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	if last := c.foundRelay.Load(); last != nil {
@@ -27,10 +24,10 @@ func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte) (s
 			others[0], others[i] = others[i], others[0]
 		}
 	}
-	asked := others[:min(len(others), otherRelays)]
 	if preferred != (swim.ID{}) {
-		asked = append(asked, preferred)
+		others = slices.Insert(others, 0, preferred)
 	}
+	asked := others[:min(len(others), count)]
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan swim.ID, len(asked))

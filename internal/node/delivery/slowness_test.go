@@ -1,0 +1,49 @@
+package delivery_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
+)
+
+// Until its first reply arrives, each caller sees the same silence as at a cut. Their searches for
+// a detour must not fill the link of the member that they all call.
+func TestSuddenDelayCausesFewPackets(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []time.Duration{160 * time.Millisecond, 200 * time.Millisecond} {
+		inWorld(t, 12, func(w *world) {
+			nodetest.Receive(w.nodes[0], func(m selkie.Message) { _ = m.Respond(nil) })
+			for range 5 {
+				w.callFromAll()
+			}
+			for i := range w.nodes {
+				w.host(i).Limit(simnet.Resources{Latency: delay})
+			}
+			before := w.network.Sent()
+			w.callFromAll()
+			packets := w.network.Sent().Since(before).Packets / (len(w.nodes) - 1)
+			assert.AtMost(w.t, "packets for each call", packets, 50) // A full search makes it 80.
+		})
+	}
+}
+
+// callFromAll lets all other members call member 0 at once, and waits for the traffic to end.
+func (w *world) callFromAll() {
+	ctx, cancel := context.WithTimeout(w.t.Context(), 5*time.Second)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, n := range w.nodes[1:] {
+		calls.Go(func() {
+			_, err := n.Request(ctx, w.nodes[0].Self().ID, nil)
+			assert.Must(w.t, err)
+		})
+	}
+	calls.Wait()
+	time.Sleep(2 * time.Second)
+}
