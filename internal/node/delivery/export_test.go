@@ -1,5 +1,12 @@
 package delivery
 
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
 // These give the tests of running nodes access to the service's memory and its pipes.
 
 const (
@@ -20,4 +27,21 @@ func (d *Service) ForgetRequests() {
 		}
 		l.mu.Unlock()
 	}
+}
+
+// CountSearches counts the searches for a detour from now on. No call may be running.
+func (d *Service) CountSearches() *atomic.Int32 {
+	counted := &countedRelays{Relays: d.cfg.Relays}
+	d.cfg.Relays = counted
+	return &counted.searches
+}
+
+type countedRelays struct {
+	Relays
+	searches atomic.Int32
+}
+
+func (r *countedRelays) FindRelay(ctx context.Context, to swim.ID, question []byte, count int) (swim.ID, bool) {
+	r.searches.Add(1)
+	return r.Relays.FindRelay(ctx, to, question, count)
 }

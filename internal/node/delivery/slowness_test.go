@@ -47,3 +47,18 @@ func (w *world) callFromAll() {
 	calls.Wait()
 	time.Sleep(2 * time.Second)
 }
+
+// The long probe period keeps the dead member listed while it is called.
+func TestSearchesForADeadMemberBecomeRare(t *testing.T) {
+	t.Parallel()
+	slowDetection := func(c *selkie.Config) {
+		c.Protocol.Period = 10 * time.Second
+		c.Protocol.RoundTrip = time.Second / 2
+	}
+	inWorld(t, 6, func(w *world) {
+		searches := w.service(1).CountSearches()
+		w.host(2).PowerOff()
+		w.run(load{rate: 10, lasts: 20 * time.Second, timeout: time.Second})
+		assert.AtMost(w.t, "searches", int(searches.Load()), 12)
+	}, slowDetection)
+}
