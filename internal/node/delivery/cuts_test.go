@@ -215,3 +215,16 @@ func TestLargeCallOverTCPCrossesACutWhileItsStreamOpens(t *testing.T) {
 		})
 	}
 }
+
+// The first relay that is asked answers only after the full search has begun.
+func TestNeighboursCrossACutThroughADistantRelay(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		w.host(0).Limit(simnet.Resources{Latency: 50 * time.Millisecond})
+		time.Sleep(30 * time.Second)
+		calls := load{rate: 50, lasts: time.Second, timeout: 2 * time.Second}
+		w.runWhole(calls)
+		w.cut(both, between)
+		assert.AtMost(w.t, "the longest time", w.runWhole(calls).percentile(100), time.Second)
+	})
+}

@@ -50,12 +50,14 @@ const (
 	searchedRelays = 5
 )
 
-// guessDetour asks only the likeliest relay, which is enough for most cuts. It ends before the probe
-// that begins a full search.
+// guessDetour asks only the likeliest relay, which is enough for most cuts. A full search may begin
+// while it waits.
 func (l *line) guessDetour() {
-	if !l.isSearching {
-		l.search(1, 3*l.pause, l.detourTimeouts > 0, l.useDetour)
-	}
+	l.askRelays(1, 8*l.pause, l.detourTimeouts > 0, func(via swim.ID, isFound bool) {
+		if isFound {
+			l.useDetour(via)
+		}
+	})
 }
 
 // searchDetour looks for a member that reaches the peer, unless that was tried a moment ago. A
@@ -66,13 +68,23 @@ func (l *line) searchDetour(now swim.Instant) {
 	}
 	l.searchPause = max(min(l.searchPause*3/2, maxSearchPause), 8*l.pause)
 	l.searchDue = now.Add(l.searchPause)
-	l.search(searchedRelays, l.searchPause, l.detourTimeouts > 0, l.useDetour)
+	l.search(l.searchPause, l.detourTimeouts > 0, l.useDetour)
 }
 
-// search asks count members in the background whether they reach the peer, and passes the first
-// that does to found. If needsStreams is set, the question is too large for a datagram.
-func (l *line) search(count int, timeout time.Duration, needsStreams bool, found func(via swim.ID)) {
+// search runs a full search, and passes the relay to found if there is one.
+func (l *line) search(timeout time.Duration, needsStreams bool, found func(via swim.ID)) {
 	l.isSearching = true
+	l.askRelays(searchedRelays, timeout, needsStreams, func(via swim.ID, isFound bool) {
+		l.isSearching = false
+		if isFound {
+			found(via)
+		}
+	})
+}
+
+// askRelays asks count members in the background whether they reach the peer, and passes the first
+// that does to done. If needsStreams is set, the question is too large for a datagram.
+func (l *line) askRelays(count int, timeout time.Duration, needsStreams bool, done func(via swim.ID, isFound bool)) {
 	to := l.peer
 	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
 	if needsStreams {
@@ -85,10 +97,7 @@ func (l *line) search(count int, timeout time.Duration, needsStreams bool, found
 		via, isFound := l.cfg.Relays.FindRelay(ctx, to, question, count)
 		l.mu.Lock()
 		defer l.unlock()
-		l.isSearching = false
-		if isFound && l.peer == to {
-			found(via)
-		}
+		done(via, isFound && l.peer == to)
 	})
 }
 

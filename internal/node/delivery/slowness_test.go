@@ -28,7 +28,7 @@ func TestSuddenDelayCausesFewPackets(t *testing.T) {
 			before := w.network.Sent()
 			w.callFromAll()
 			packets := w.network.Sent().Since(before).Packets / (len(w.nodes) - 1)
-			assert.AtMost(w.t, "packets for each call", packets, 50) // A full search makes it 80.
+			assert.AtMost(w.t, "packets for each call", packets, 55) // A full search makes it 80.
 		})
 	}
 }

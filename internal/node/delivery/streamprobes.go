@@ -78,6 +78,9 @@ func (l *line) probeStream(now swim.Instant) {
 
 // noteAnsweredStreamProbe moves small calls to streams or a pipe, if no other reply has arrived
 // since the probe began.
+//
+// TODO: A member with a long queue of datagrams looks the same. Each waiting call then opens a
+// stream, although one pipe could carry them all.
 func (l *line) noteAnsweredStreamProbe(began swim.Instant) {
 	l.noteStreamsWork()
 	if l.isMissing && l.heard < began && l.client.HasSecondWay() {
@@ -109,7 +112,7 @@ func (l *line) noteFailedStreamProbe() {
 // race finds out whether streams through a third member are prompt. If they are not, the direct
 // ones are probably slow because our link is full, and a detour would only add to that.
 func (l *line) race() {
-	l.search(searchedRelays, 8*l.pause, true, func(via swim.ID) {
+	l.search(8*l.pause, true, func(via swim.ID) {
 		if l.failedStreamProbes > 0 {
 			l.lacksStreams = true
 			l.hasLostRace = true
