@@ -124,6 +124,9 @@ func (c *cluster) scarceWorkload() {
 		needed += floodCopies * d.bytes
 		mostDials += d.messages / 2
 	}
+	if load.isUnpaced && c.seemsToLackUDP(r, d) {
+		mostDials += d.messages
+	}
 	most := needed + idleRate*int(time.Since(began)/time.Second)
 	if c.transport.ca != nil {
 		most += dials * bytesForPair / 2
@@ -200,6 +203,12 @@ func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 func (c *cluster) queuesProbesBehindRelays(r simnet.Resources) bool {
 	isLongAndNarrow := r.Latency > 100*time.Millisecond && r.Rate == 512*simnet.Kilobit
 	return isLongAndNarrow && c.isLarge() && !c.transport.hasUDP()
+}
+
+// seemsToLackUDP reports whether a burst waits in a slow machine's queue of datagrams for longer
+// than the protocol's round trip. Its streams are answered meanwhile, so each call takes one.
+func (c *cluster) seemsToLackUDP(r simnet.Resources, d demand) bool {
+	return c.transport.hasUDP() && r.Handling*time.Duration(d.messages) > c.period/2
 }
 
 // isOverwhelming reports whether a machine needs a quarter of a probe period to handle one packet
