@@ -1,5 +1,5 @@
 // This file has the loops that a program needs beside a selkie agent. Copy it into your project: it
-// needs Node.js 20 or later, and no packages. The page docs/agent/any-language.md of selkie's
+// needs Node.js 26 or later, and no packages. The page docs/agent/any-language.md of selkie's
 // manual explains why each loop is safe.
 
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
@@ -84,14 +84,10 @@ export class Agent {
    */
   async call(method, route, fields, { timeoutMs = REQUEST_TIMEOUT_MS, signal } = {}) {
     const request = await this.#send(method, route, fields, signal);
-    const timer = failAfter(request, timeoutMs);
-    try {
-      const response = await responseTo(request);
-      const body = await readText(response);
-      return JSON.parse(body);
-    } finally {
-      clearTimeout(timer);
-    }
+    using _timer = failAfter(request, timeoutMs);
+    const response = await responseTo(request);
+    const body = await readText(response);
+    return JSON.parse(body);
   }
 
   /**
@@ -647,7 +643,7 @@ async function responseTo(request) {
 }
 
 /**
- * Makes a request fail unless the returned timer is cleared in time.
+ * Makes a request fail unless the returned timer is cleared or disposed of in time.
  *
  * @param {http.ClientRequest} request
  * @param {number} ms
