@@ -3,7 +3,7 @@
 #	docker build -f deploy/Dockerfile -t selkie .
 #
 # It runs as any user. With a read-only root, mount a directory for the agent's socket: --tmpfs /run/user.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN VERSION=$(deploy/package/version) && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X github.com/selkie-go/selkie.packageVersion=v$VERSION" -o /out/usr/bin/selkie ./cmd/selkie

@@ -1,6 +1,6 @@
 module github.com/selkie-go/selkie/leader
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/selkie-go/selkie v0.0.0-00010101000000-000000000000
@@ -9,7 +9,7 @@ require (
 	google.golang.org/protobuf v1.36.12
 )
 
-require golang.org/x/sys v0.48.0 // indirect
+require golang.org/x/sys v0.51.0 // indirect
 
 // Until the first version is published, the module is built from this tree.
 // The required version is lower than any commit, so that users can get both modules from one commit.

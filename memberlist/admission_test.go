@@ -35,8 +35,7 @@ func TestNotifyAliveIsCalledOneAtATimeForListsAndGossip(t *testing.T) {
 		if n, err := m.Join(seeds); n != len(seeds) {
 			t.Fatal(n, err)
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if overlaps.Load() > 0 || m.NumMembers() != 9 {
 			t.Errorf("%d calls began during another, and the members are %v", overlaps.Load(), m.Members())
 		}

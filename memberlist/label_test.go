@@ -20,8 +20,7 @@ func TestRunningClusterGetsALabelInThreeRollouts(t *testing.T) {
 				all[i].Shutdown()
 				all[i] = w.start(i, func(m *machine) { m.conf.Label, m.conf.SkipInboundLabelCheck = stage.label, stage.skip })
 				w.join(all[i], all[(i+1)%len(all)])
-				time.Sleep(time.Minute)
-				synctest.Wait()
+				synctest.Sleep(time.Minute)
 				for _, m := range all {
 					if m.NumMembers() != len(all) || m.GetHealthScore() > 0 || m.journal.count("label") > 0 {
 						t.Fatalf("%+v, %d: %s has %v at health %d", stage, i, m.conf.Name, m.Members(), m.GetHealthScore())

@@ -32,8 +32,7 @@ func TestMemberKeepsItsPointerWhileItsFieldsAreUnchanged(t *testing.T) {
 		other.link.silent.Store(false)
 		time.Sleep(time.Minute)
 		other.Leave(0)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if len(events) != 4 {
 			t.Fatalf("got %d events, want two joins and two leaves", len(events))
 		}

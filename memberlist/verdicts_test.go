@@ -52,8 +52,7 @@ func TestDeadMessageWaitsForABoundedTime(t *testing.T) {
 			accuse(t, living, dead, judge)
 			accuse(t, judge, living, judge)
 			took := until(time.Minute, func() bool { return judge.leaves.Load() > 0 })
-			time.Sleep(time.Minute)
-			synctest.Wait()
+			synctest.Sleep(time.Minute)
 			if took > 16*time.Second || judge.leaves.Load() != 1 || state != StateDead {
 				t.Errorf("every %v: %d deaths, the first after %v, in state %v", interval, judge.leaves.Load(), took, state)
 			}

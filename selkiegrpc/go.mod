@@ -1,18 +1,18 @@
 module github.com/selkie-go/selkie/selkiegrpc
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/selkie-go/selkie v0.0.0-00010101000000-000000000000
-	google.golang.org/grpc v1.77.0
+	google.golang.org/grpc v1.86.0
 )
 
 require (
-	golang.org/x/net v0.46.1-0.20251013234738-63d1a5100f82 // indirect
-	golang.org/x/sys v0.37.0 // indirect
-	golang.org/x/text v0.30.0 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20251022142026-3a174f9686a8 // indirect
-	google.golang.org/protobuf v1.36.10 // indirect
+	golang.org/x/net v0.65.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
 )
 
 // Until the first version is published, the module is built from this tree.

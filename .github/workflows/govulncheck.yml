@@ -12,5 +12,5 @@ jobs:
     - uses: actions/checkout@v5
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+      with: {go-version: "1.27", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: make vuln

@@ -11,7 +11,7 @@ jobs:
     - uses: actions/checkout@v5
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+      with: {go-version: "1.27", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: SEED="${GITHUB_RUN_NUMBER}000" .ci/release-check sim
   seeds:
     runs-on: ubuntu-latest
@@ -20,5 +20,5 @@ jobs:
     - uses: actions/checkout@v5
       with: {persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+      with: {go-version: "1.27", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: make seeds SEED="${GITHUB_RUN_NUMBER}0000" SEEDS=5000 TIMES=2

@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     # The scripts install their programs from Debian, and their network namespaces need privileges.
-    container: {image: "golang:1.26-bookworm", options: --privileged --init}
+    container: {image: "golang:1.27-bookworm", options: --privileged --init}
     env: {PART: "${{ matrix.part }}", FUZZTIME: 1m}
     steps:
     - uses: actions/checkout@v5

@@ -112,8 +112,7 @@ func (m *member) Receive(item []byte, _ server) (swim.Key, bool, error) {
 
 // isFault tells real faults from the packets and timers that every healthy cluster ignores.
 func isFault(err error) bool {
-	var drop swim.Drop
-	if errors.As(err, &drop) {
+	if drop, ok := errors.AsType[swim.Drop](err); ok {
 		switch drop {
 		case swim.DropMalformed, swim.DropTooBig, swim.DropFull, swim.DropNoHandler, swim.DropWrongAddress:
 			return true

@@ -2,7 +2,7 @@
 // "go mod tidy": after a change run the suites once with GOFLAGS=-mod=mod.
 module github.com/selkie-go/selkie/memberlist/compat
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/grafana/dskit v0.0.0-20250317084829-9cdd36a91f10

@@ -132,8 +132,7 @@ func TestCallerThatLosesGossipKeepsItsEndpoints(t *testing.T) {
 		api, take := server.New(f.caller, server.Config{}), recordSets(f.caller.WatchEndpoints(f.t.Context(), "web"))
 		f.cutOff(f.caller)
 		for range 300 {
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			assert.Equal(f.t, "the endpoints of the API", listedBy(f.t, api), hostsOf(f.resolve().All()))
 		}
 		assert.Equal(f.t, "endpoints", hostsOf(f.resolve().All()), "2? 3? 4? 5?")

@@ -104,8 +104,7 @@ func (r *rustMember) after(do func(), wait time.Duration, wanted func(p *swim.Pa
 	r.heard = nil
 	r.mu.Unlock()
 	do()
-	time.Sleep(wait)
-	synctest.Wait()
+	synctest.Sleep(wait)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.heard {

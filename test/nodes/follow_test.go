@@ -136,15 +136,13 @@ func followChurn(t *testing.T) {
 			n.Close()
 			delete(nodes, i)
 		}
-		time.Sleep(time.Duration(rnd.Int64N(int64(20 * time.Second))))
-		synctest.Wait()
+		synctest.Sleep(time.Duration(rnd.Int64N(int64(20 * time.Second))))
 		quick.check(t)
 	}
 	if falls, forgotten := slow.snapshots.Load()-1, quick.forgotten.Load(); falls == 0 || forgotten == 0 {
 		t.Errorf("the slow watcher fell behind %d times, %d members were forgotten: nothing is proven", falls, forgotten)
 	}
-	time.Sleep(10 * time.Minute)
-	synctest.Wait()
+	synctest.Sleep(10 * time.Minute)
 	slow.check(t)
 }
 

@@ -131,8 +131,7 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 		fill(t, n.Map("m"), 100, 1000)
 		assert.Must(t, n.Broadcast(nil))
 		besideProtocol := func() uint64 {
-			time.Sleep(5 * time.Minute)
-			synctest.Wait()
+			synctest.Sleep(5 * time.Minute)
 			s := n.Stats()
 			for _, count := range s.Protocol.Sent {
 				s.PacketsSent -= count

@@ -154,8 +154,7 @@ func TestEachMemberLogsARemovalOnceWithTheName(t *testing.T) {
 				time.Sleep(2 * time.Minute)
 
 				assert.Must(t, remover.Remove(id))
-				time.Sleep(3 * time.Minute)
-				synctest.Wait()
+				synctest.Sleep(3 * time.Minute)
 				const removed = "msg=removed member=10.0.0.3:1 name=web-3"
 				const left = `msg=left member=10.0.0.3:1 name=web-3 cause="it was removed`
 				assert.Equal(t, "removals in the remover's log", strings.Count(own.String(), removed), 1)

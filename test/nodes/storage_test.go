@@ -101,8 +101,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)))
-		time.Sleep(5 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Minute)
 		problems := n.Problems()
 		if len(problems) != 1 || problems[0].Kind != selkie.ProblemStorage || !strings.Contains(problems[0].Text, path) {
 			t.Errorf("problems: %v", problems)
@@ -168,8 +167,7 @@ func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 		dir := t.TempDir()
 		disk, hang, answers := hangingDisk()
 		n := nodetest.StartOn(t, disk, network, 0, keeping(dir))
-		time.Sleep(30 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(30 * time.Second)
 		hang()
 		began := time.Now()
 		n.Close()

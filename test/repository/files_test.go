@@ -23,7 +23,7 @@ func TestRootModuleRequiresNothing(t *testing.T) {
 	for _, complaint := range requirements(read(t, "go.mod")) {
 		t.Error(complaint)
 	}
-	const head = "module m // require nothing\n\ngo 1.26.0\n"
+	const head = "module m // require nothing\n\ngo 1.27.0\n"
 	wantFound(t, "a good file", requirements([]byte(head)), "")
 	for _, line := range []string{"require a.b/c v1.0.0", "require (", "replace a.b/c => ../c", "tool a.b/c"} {
 		wantFound(t, line, requirements([]byte(head+line+"\n")), line)

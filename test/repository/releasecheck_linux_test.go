@@ -22,7 +22,7 @@ case $call in
 "check --list") exec printf '%s\n' portable importers ;;
 "sim --list") exec printf '%s\n' swarm nodes ;;
 "deploy --list") exec printf '%s\n' image docker kubernetes systemd postgres ;;
-"go list"*) exec echo go 1.26.0 ;;
+"go list"*) exec echo go 1.27.0 ;;
 esac
 echo "$call" >>"$CALLS"
 echo "$call has the niceness $(nice)"

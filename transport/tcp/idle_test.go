@@ -27,8 +27,7 @@ func TestSurplusIdleConnectionsEndWithoutBreaking(t *testing.T) {
 		if got := seed.Status().Conns; got != each*size {
 			t.Errorf("%d connections before they are idle, want %d", got, each*size)
 		}
-		time.Sleep(idleTime)
-		synctest.Wait()
+		synctest.Sleep(idleTime)
 		if s := seed.Status(); s.Conns != each*maxKept || s.Connections.Text != "" || all[0].Status().Conns > 0 {
 			t.Errorf("the seed has %+v, and its first caller %+v", s, all[0].Status())
 		}

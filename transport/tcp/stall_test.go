@@ -93,8 +93,7 @@ func withOldConnection(t *testing.T, test func(t *testing.T, a, b *stallingEnd))
 
 // elapse lets virtual time pass, and waits for everything that is due by then.
 func elapse(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func TestAConnectionThatWorksCausesNoDial(t *testing.T) {

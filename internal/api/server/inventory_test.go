@@ -50,8 +50,7 @@ func TestStreamReportsAnEndpointThatEndsByTimeAlone(t *testing.T) {
 		for _, updates := range []*serviceUpdates{&usable, &all} {
 			assert.Equal(t, "the endpoint is stale", strings.Contains(string(updates.next()), `"stale":true`), true)
 		}
-		time.Sleep(servicetag.RestartTime)
-		synctest.Wait()
+		synctest.Sleep(servicetag.RestartTime)
 		assert.Equal(t, "the endpoints", string(usable.next()), "[]")
 		assert.Equal(t, "the offer has its new reason", strings.Contains(string(all.next()), "has not come back"), true)
 	})

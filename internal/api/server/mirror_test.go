@@ -84,8 +84,7 @@ func follow(t *testing.T, s *Server, route string, headers ...string) *follower 
 
 // after lets some time pass, and takes the lines that have arrived.
 func (f *follower) after(d time.Duration) (lines []string) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	lines, f.lines = f.lines, nil

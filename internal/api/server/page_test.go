@@ -84,8 +84,7 @@ func TestOverviewsShareOneQuestionToSlowVoters(t *testing.T) {
 		assert.Equal(t, "questions", questions.Load(), 1)
 		time.Sleep(2 * time.Second)
 		wantInAnswer(t, s, "health", "The voters do not answer", "unknown: no majority")
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Second)
 	})
 }
 

@@ -105,6 +105,7 @@ func (o overlay) addRuntime(src string) error {
 		o[filepath.Join(src, name)] = text
 	}
 	o[filepath.Join(src, "runtime", "repeat.go")] = runtimeAddition
+	o[filepath.Join(src, "internal", "runtime", "maps", "repeat.go")] = mapsAddition
 	return nil
 }
 

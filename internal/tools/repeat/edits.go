@@ -13,7 +13,7 @@ import (
 type edit struct{ file, old, new string }
 
 // pinnedVersion is the toolchain that builds the tests, whichever Go runs this command.
-const pinnedVersion = "go1.26.8"
+const pinnedVersion = "go1.27.5"
 
 // edits are written for the standard library of pinnedVersion.
 var edits = []edit{
@@ -22,7 +22,10 @@ var edits = []edit{
 	{"runtime/synctest.go", "bubble.now = synctestBaseTime", "$0; repeatState = repeatSeed + bubble.id<<40"},
 	{"runtime/rand.go", "globalRand.state.Init(*seed)", "*seed = [32]byte{1}; $0"},
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if repeatState != 0 { return repeatRand() }"},
-	{"runtime/rand.go", "mp.cheaprand = rand()", "mp.cheaprand = seed[0]"}, // A new thread draws nothing.
+	// A new thread draws none of them.
+	{"runtime/rand.go", "mp.cheaprand = uint32(rand())", "mp.cheaprand = uint32(seed[0])"},
+	{"runtime/rand.go", "mp.cheaprand64 = rand()", "mp.cheaprand64 = seed[1]"},
+	// Cryptographic random numbers come from the seed too.
 	{"crypto/internal/sysrand/rand.go", `"os"`, `$0; "math/rand/v2"`},
 	{"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "$0 if true { for i := range b { b[i] = byte(rand.Uint64()) }; return }"},
 	// So do the order of select, that of simultaneous timers, and whether a goroutine that wakes
@@ -37,9 +40,17 @@ var edits = []edit{
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "$0 if true { return 1 }"},
 	// The order of a map does not depend on addresses. This matters because a context keeps its
 	// children in a map.
-	{"runtime/alg.go", "func alginit() {", "$0 if true { for i := range hashkey { hashkey[i] = uintptr(bootstrapRand()) }; return }"},
-	{"runtime/hash64.go", "func memhashFallback(p unsafe.Pointer, seed, s uintptr) uintptr {", "$0 var key [16]uintptr; p = repeatKey(p, s, &key)"},
-	{"runtime/hash64.go", "func memhash64Fallback(p unsafe.Pointer, seed uintptr) uintptr {", "$0 var key [16]uintptr; p = repeatKey(p, 8, &key)"},
+	{"internal/runtime/maps/runtime_alg.go", "// Install AES hash algorithms", "if true { return } $0"},
+	{
+		"internal/runtime/maps/runtime_hash64.go",
+		"func memHashFallback(p unsafe.Pointer, seed, s uintptr) uintptr {",
+		"$0 var key [16]uintptr; p = repeatKey(p, s, &key)",
+	},
+	{
+		"internal/runtime/maps/runtime_hash64.go",
+		"func memHash64Fallback(k uint64, seed uintptr) uintptr {",
+		"$0 var key [16]uintptr; k = *(*uint64)(repeatKey(unsafe.Pointer(&k), 8, &key))",
+	},
 	// TLS chooses the same cipher on every processor.
 	{"crypto/tls/cipher_suites.go", "hasAESGCMHardwareSupport = hasGCMAsmAMD64", "$0 || true"},
 	// This edit only saves time. Without garbage collection all memory is fresh, and huge pages
@@ -52,6 +63,12 @@ var edits = []edit{
 //
 //go:embed runtime.go.txt
 var runtimeAddition string
+
+// mapsAddition is a new file of package internal/runtime/maps, which hashes the keys of maps. It
+// declares the function of runtimeAddition that the edits of that package call.
+//
+//go:embed maps.go.txt
+var mapsAddition string
 
 var errOtherRelease = errors.New("this release of Go needs other edits in internal/tools/repeat/edits.go")
 

@@ -16,7 +16,7 @@ type toolchain struct {
 	ModuleCache string `json:"GOMODCACHE"`
 }
 
-// findToolchain returns the toolchain with a version such as go1.26.8. The go command on the PATH
+// findToolchain returns the toolchain with a version such as go1.27.5. The go command on the PATH
 // downloads it if necessary.
 func findToolchain(ctx context.Context, version string) (toolchain, error) {
 	var complaints strings.Builder

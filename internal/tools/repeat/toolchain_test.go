@@ -12,11 +12,11 @@ import (
 func TestErrorSaysHowToGetAMissingToolchain(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOMODCACHE", t.TempDir())
-	_, err := findToolchain(t.Context(), "go1.26.999")
+	_, err := findToolchain(t.Context(), "go1.27.999")
 	if err == nil {
 		t.Fatal("a release that does not exist was found")
 	}
-	wantParts(t, err.Error(), "must be built with go1.26.999", "PATH", "GOPROXY")
+	wantParts(t, err.Error(), "must be built with go1.27.999", "PATH", "GOPROXY")
 }
 
 func TestInstalledToolchainKeepsItsName(t *testing.T) {

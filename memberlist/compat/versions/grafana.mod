@@ -1,7 +1,7 @@
 // The requirements of the suites of Grafana's programs. What ../go.mod says about tidying holds here too.
 module github.com/selkie-go/selkie/memberlist/compat
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/grafana/ckit v0.0.0-20260226120531-bbed30d6364e

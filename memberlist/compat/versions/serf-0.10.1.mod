@@ -1,7 +1,7 @@
 // A program with Serf v0.10.1, for .ci/dependents.
 module github.com/selkie-go/selkie/memberlist/compat
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/armon/go-metrics v0.4.1

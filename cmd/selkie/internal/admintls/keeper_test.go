@@ -53,8 +53,7 @@ func (r *rig) issue(from, until time.Duration) *certtest.Cert {
 // want checks the certificate and the problem after two readings.
 func (r *rig) want(served *certtest.Cert, problem string) {
 	r.t.Helper()
-	time.Sleep(2 * pollInterval)
-	synctest.Wait()
+	synctest.Sleep(2 * pollInterval)
 	assert.Equal(r.t, "the certificate", r.Certificate().Leaf.SerialNumber, served.SerialNumber)
 	assert.Equal(r.t, "the length of its chain", len(r.Certificate().Certificate), 2)
 	if got, _ := r.Problem(); !strings.Contains(got, problem) || (got == "") != (problem == "") {

@@ -88,8 +88,7 @@ func TestTokenThatIsWrittenToBothFilesOnlyReadsMetrics(t *testing.T) {
 	for delay := time.Duration(0); delay < time.Second; delay += 50 * time.Millisecond {
 		withBothTokens(t, func(_ *testing.T, r *tokenRig, metricsPath string) {
 			r.ChangeFile(metricsPath, "next") // from now on the files are polled at different times
-			time.Sleep(delay)
-			synctest.Wait()
+			synctest.Sleep(delay)
 			r.Write(metricsPath, "both")
 			r.Change("both")
 			r.wantMetricsOnly("both")

@@ -111,11 +111,9 @@ func TestRetiredKeyIsDroppedWhenItsTimeIsOver(t *testing.T) {
 		if info := k.Describe(); info.Keys[1].Retired == nil {
 			t.Errorf("nobody says that it is retired: %+v", info)
 		}
-		time.Sleep(time.Hour - time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Hour - time.Minute)
 		node.want(t, "a minute before", next, old)
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute)
 		node.want(t, "a minute after", next)
 		if _, err := readAgain(k); err != nil {
 			t.Fatal(err)

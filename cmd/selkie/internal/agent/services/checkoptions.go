@@ -37,11 +37,10 @@ func AddCheckOptions(offers Offers, values []string) error {
 	for _, value := range values {
 		key, text, hasValue := strings.Cut(value, "=")
 		key = input.Trim(key)
-		dot := strings.LastIndexByte(key, '.')
-		if !hasValue || dot < 0 {
+		name, option, hasOption := strings.CutLast(key, ".")
+		if !hasValue || !hasOption {
 			return fmt.Errorf("%.80q is not NAME.KEY=VALUE, such as web.timeout=5s", value)
 		}
-		name, option := key[:dot], key[dot+1:]
 		checked := slices.DeleteFunc(instancesOf(offers, name), func(k string) bool { return offers[k].check == healthcheck.Check{} })
 		if len(checked) == 0 {
 			return fmt.Errorf("is for %.80q, and no such service has a health check: add one with --check", name)

@@ -90,8 +90,7 @@ func attachNode(t *testing.T, m *Manager) {
 // wantFailures waits, and compares the failures of what a manager offers.
 func wantFailures(t *testing.T, m *Manager, wait time.Duration, want ...string) {
 	t.Helper()
-	time.Sleep(wait)
-	synctest.Wait()
+	synctest.Sleep(wait)
 	offered := m.All()
 	if m.node != nil {
 		offered = slices.Collect(m.node.Self().Services())

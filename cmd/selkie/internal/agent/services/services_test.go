@@ -77,8 +77,7 @@ func (b *checkBench) set(interval time.Duration, services, checks string) error 
 // after waits, and compares the services of the node.
 func (b *checkBench) after(wait time.Duration, want string) {
 	b.t.Helper()
-	time.Sleep(wait)
-	synctest.Wait()
+	synctest.Sleep(wait)
 	var got []string
 	for s := range b.node.Self().Services() {
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s:%d %s", s.Name, s.Addr.Port(), s.Failure)))

@@ -96,8 +96,7 @@ func (r *Rig) WantWarnings(count int) {
 // ChangeFile writes a token file, and gives the agent time to notice.
 func (r *Rig) ChangeFile(path, text string) {
 	r.Write(path, text)
-	time.Sleep(2 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(2 * time.Second)
 }
 
 // ReplaceWithDevice puts a link to a device in the place of a file.
