@@ -228,3 +228,23 @@ func TestNeighboursCrossACutThroughADistantRelay(t *testing.T) {
 		assert.AtMost(w.t, "the longest time", w.runWhole(calls).percentile(100), time.Second)
 	})
 }
+
+// The relay that is asked first is the distant one in about half of the runs. Its answer comes
+// before or after that of the full search, depending on its latency.
+func TestCallsCrossACutThroughTheNearestRelay(t *testing.T) {
+	t.Parallel()
+	for _, latency := range []time.Duration{20 * time.Millisecond, 50 * time.Millisecond, 70 * time.Millisecond} {
+		for run := range 6 {
+			inWorld(t, 4, func(w *world) {
+				w.host(3).Limit(simnet.Resources{Latency: latency})
+				time.Sleep(30*time.Second + time.Duration(run)*137*time.Millisecond)
+				calls := load{rate: 50, lasts: time.Second, timeout: 5 * time.Second}
+				w.runWhole(calls)
+				w.cut(both, between)
+				w.runWhole(calls)
+				name := "the median time beside a relay with the latency " + latency.String()
+				assert.AtMost(w.t, name, w.runWhole(calls).percentile(50), latency)
+			})
+		}
+	}
+}

@@ -54,8 +54,14 @@ const (
 // while it waits.
 func (l *line) guessDetour() {
 	l.askRelays(1, 8*l.pause, l.detourTimeouts > 0, func(via swim.ID, isFound bool) {
-		if isFound {
-			l.useDetour(via)
+		hasOtherWay := l.isCut || l.moveDue != 0
+		if !isFound || hasOtherWay {
+			return
+		}
+		l.useDetour(via)
+		// The relay may be far away. A nearer one can still replace it before the calls move.
+		if l.moveDue != 0 {
+			l.searchDetour(l.env.Clock())
 		}
 	})
 }
