@@ -248,3 +248,23 @@ func TestCallsCrossACutThroughTheNearestRelay(t *testing.T) {
 		}
 	}
 }
+
+// The full search ends after the calls have moved. A change of the relay would gain nothing here,
+// and can stall large calls for seconds.
+func TestLargeCallsStayOnTheirDistantRelay(t *testing.T) {
+	t.Parallel()
+	for run := range 10 {
+		inWorld(t, 5, func(w *world) {
+			for _, relay := range []int{0, 3, 4} {
+				w.host(relay).Limit(simnet.Resources{Latency: 50 * time.Millisecond})
+			}
+			time.Sleep(30*time.Second + time.Duration(run)*137*time.Millisecond)
+			w.runWhole(load{rate: 50, lasts: time.Second, timeout: 3 * time.Second})
+			time.Sleep(2 * time.Second)
+			relays := w.service(1).CountRelays()
+			w.cut(both, between)
+			w.runWhole(load{rate: 4, size: 50_000, lasts: 4 * time.Second, timeout: 10 * time.Second})
+			assert.Equal(w.t, "relays that carried calls", relays(), 1)
+		})
+	}
+}

@@ -107,9 +107,14 @@ func (l *line) askRelays(count int, timeout time.Duration, needsStreams bool, do
 	})
 }
 
-// useDetour moves the calls that lack a direct way to a detour.
+// useDetour moves the calls that lack a direct way to a detour. Calls that have moved already keep
+// their relay, because a change can stall large ones for seconds.
+//
+// TODO: With distant relays, large calls still stall once more in about one cut of a thousand.
 func (l *line) useDetour(via swim.ID) {
-	l.setDetour(via)
+	if !l.isCut {
+		l.setDetour(via)
+	}
 	l.searchPause = 0
 	l.searchDue = 0
 	if l.silentProbes >= cutProbes {

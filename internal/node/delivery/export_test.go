@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/swim"
@@ -44,4 +45,29 @@ type countedRelays struct {
 func (r *countedRelays) FindRelay(ctx context.Context, to swim.ID, question []byte, count int) (swim.ID, bool) {
 	r.searches.Add(1)
 	return r.Relays.FindRelay(ctx, to, question, count)
+}
+
+// CountRelays returns a function that counts the members which carry batches from now on. No call
+// may be running.
+func (d *Service) CountRelays() func() int {
+	recorded := &recordedRelays{Relays: d.cfg.Relays, used: make(map[swim.ID]bool)}
+	d.cfg.Relays = recorded
+	return func() int {
+		recorded.mu.Lock()
+		defer recorded.mu.Unlock()
+		return len(recorded.used)
+	}
+}
+
+type recordedRelays struct {
+	Relays
+	mu   sync.Mutex
+	used map[swim.ID]bool
+}
+
+func (r *recordedRelays) CallThrough(ctx context.Context, via, to swim.ID, question []byte, answerSize int) ([]byte, error) {
+	r.mu.Lock()
+	r.used[via] = true
+	r.mu.Unlock()
+	return r.Relays.CallThrough(ctx, via, to, question, answerSize)
 }
