@@ -66,7 +66,7 @@ func TestBaseKeepsItsDialersAndProtocolAndIsNotChanged(t *testing.T) {
 		"a CA":           {&http.Transport{TLSClientConfig: trust()}, "HTTP/1.1", 0},
 		"HTTP/2":         {&http.Transport{TLSClientConfig: trust(), ForceAttemptHTTP2: true}, "HTTP/2.0", 0},
 		"DialContext":    {&http.Transport{TLSClientConfig: trust(), DialContext: dialContext}, "HTTP/1.1", 2},
-		"Dial":           {&http.Transport{TLSClientConfig: trust(), Dial: dial}, "HTTP/1.1", 2},
+		"Dial":           {&http.Transport{TLSClientConfig: trust(), Dial: dial}, "HTTP/1.1", 2}, //nolint:staticcheck // Programs still set Dial.
 		"DialTLSContext": {&http.Transport{DialTLSContext: dialTLS}, "HTTP/1.1", 2},
 		"no kept ones":   {&http.Transport{TLSClientConfig: trust(), DialContext: dialContext, MaxIdleConnsPerHost: -1}, "HTTP/1.1", 4},
 	} {

@@ -48,9 +48,9 @@ func TestPageShortensTheVersionOfEachKindOfBuild(t *testing.T) {
 	eval[bool](b, `import("./page/dom.js").then((dom) => { window.dom = dom; }), true`)
 	b.has("typeof window.dom", "object")
 	for name, want := range map[string]string{
-		"selkie v0.6.0":                         "selkie v0.6.0",
-		"selkie v0.6.0 " + commit:               "selkie v0.6.0 1234567",
-		"selkie (devel) " + commit + "+changes": "selkie (devel) 1234567+changes",
+		"selkie v0.6.0":                                                          "selkie v0.6.0",
+		"selkie v0.6.0 " + commit:                                                "selkie v0.6.0 1234567",
+		"selkie (devel) " + commit + "+changes":                                  "selkie (devel) 1234567+changes",
 		"selkie v0.6.0+20270101120000.g1234567 " + commit + "+changes":           "selkie v0.6.0+20270101120000.g1234567+changes",
 		"selkie v0.0.0-20270101120000-1234567890ab " + commit:                    "selkie v0.0.0-20270101120000-1234567890ab",
 		"selkie v0.0.0-20270101120000-1234567890ab+dirty " + commit + "+changes": "selkie v0.0.0-20270101120000-1234567890ab+dirty",
