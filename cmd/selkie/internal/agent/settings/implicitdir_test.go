@@ -103,3 +103,29 @@ func TestRootWritesNothingToTheHomeOfAnotherUser(t *testing.T) {
 		t.Errorf("root would write to %s", dir)
 	}
 }
+
+func TestRootWritesNothingToTheStateDirectoryOfAnotherUser(t *testing.T) {
+	home := t.TempDir()
+	if err := os.Chown(home, 1234, 1234); err != nil || os.Geteuid() != 0 {
+		t.Skip("only root can give a directory away")
+	}
+	try := func(state string) error {
+		_, err := userStateDir("linux", func(name string) string { return map[string]string{"XDG_STATE_HOME": state}[name] })
+		return err
+	}
+	for _, state := range []string{home, filepath.Join(home, ".local", "state")} {
+		if try(state) == nil {
+			t.Errorf("root would write to %s", state)
+		}
+	}
+
+	// Root keeps the maps that it has there already, as on a volume of a container.
+	assert.Must(t, os.Mkdir(filepath.Join(home, "selkie"), 0o700))
+	assert.Must(t, try(home))
+
+	// The image has a volume of another user below a directory of root.
+	image := t.TempDir()
+	assert.Must(t, os.Mkdir(filepath.Join(image, "selkie"), 0o700))
+	assert.Must(t, os.Chown(filepath.Join(image, "selkie"), 1234, 1234))
+	assert.Must(t, try(image))
+}
