@@ -19,6 +19,9 @@ import (
 // Name is the name of the file in the data directory.
 const Name = "state"
 
+// MapsName is the name of the file of the maps, which lies beside it.
+const MapsName = "maps"
+
 // Lock creates and locks a data directory. The result is nil where there are no locks. If another
 // node has the directory, the error is [durable.ErrLocked].
 func Lock(dir string, log *slog.Logger) (io.Closer, error) {
