@@ -135,6 +135,28 @@ func TestPodsOfTheDaemonSetDifferOnlyInStayingReadyAndTheirDisks(t *testing.T) {
 	}
 }
 
+// On a single node, the old pod has the only copy of the maps.
+func TestRolloutOfTheDaemonSetRunsANewPodBesideTheOldOne(t *testing.T) {
+	set := at(manifests(t), "DaemonSet.spec")
+	want := map[string]any{"maxSurge": 1, "maxUnavailable": 0}
+	if got := at(set, "updateStrategy.rollingUpdate"); !reflect.DeepEqual(got, want) {
+		t.Errorf("the rolling update is %v, want %v", got, want)
+	}
+	pod := at(set, "template.spec")
+	exclusive := []any{at(pod, "hostNetwork")}
+	for _, port := range at(pod, "containers.0.ports").([]any) {
+		exclusive = append(exclusive, at(port, "hostPort"))
+	}
+	for _, volume := range at(pod, "volumes").([]any) {
+		exclusive = append(exclusive, at(volume, "hostPath"))
+	}
+	for _, setting := range exclusive {
+		if setting != nil {
+			t.Errorf("two pods on one node cannot share %v", setting)
+		}
+	}
+}
+
 func TestEveryWorkloadHasAVolumeForItsDataDirectory(t *testing.T) {
 	all := manifests(t)
 	for kind, volume := range map[string]string{

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -57,6 +58,34 @@ func TestRollingRestartKeepsTheMapsInEveryReadyPod(t *testing.T) {
 		n.wantReplaced(old)
 		n.wantEntry()
 	})
+}
+
+func TestDaemonSetOnOneNodeKeepsTheMapsThroughARollout(t *testing.T) {
+	forEach(t, []workload{daemonSet}, func(t *testing.T, n *namespace) {
+		n.Run(`node=$(kubectl get nodes -o jsonpath='{.items[0].metadata.labels.kubernetes\.io/hostname}')
+			sed -i "s|^    spec:$|&\n      nodeSelector: {kubernetes.io/hostname: $node}|" "$MANIFEST"`)
+		n.Follow(apply, awaitRollout)
+		old := n.awaitOnlyPod(nil)
+		n.Run(fmt.Sprintf(`kubectl exec "$WORKLOAD" -- selkie map set %s %s %s`, mapName, mapKey, mapValue))
+		n.guardEntry()
+		n.Run(restart)
+		if err := haveEntry(t.Context(), n.awaitOnlyPod(old), n.secret("token")); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// awaitOnlyPod waits until there is a single pod, which is ready and not among the old ones.
+func (n *namespace) awaitOnlyPod(old []pod) (pods []pod) {
+	n.t.Helper()
+	recipe.Eventually(n.t, recipe.Patience, func() error {
+		pods = n.pods.all()
+		if len(pods) != 1 || !pods[0].ready() || pods[0].in(old) {
+			return fmt.Errorf("the pods are %v", pods)
+		}
+		return nil
+	})
+	return pods
 }
 
 func TestRepeatingTheInstallationChangesNothing(t *testing.T) {

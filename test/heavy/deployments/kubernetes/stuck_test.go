@@ -49,11 +49,20 @@ func (n *namespace) awaitCause(cause string) {
 	recipe.Eventually(n.t, 2*time.Minute, func() error { return n.namesCause(cause) })
 }
 
-// stopped returns an error unless the rollout has taken away one of the old pods, and the others
-// are the only ready ones.
+// readyInAStoppedRollout returns how many pods are ready while a new one waits. A StatefulSet has
+// stopped an old pod for it, and the DaemonSet has not.
+func (n *namespace) readyInAStoppedRollout() int {
+	if n.workload.name == daemonSet.name {
+		return replicas
+	}
+	return replicas - 1
+}
+
+// stopped returns an error unless the old pods that the rollout has to keep are the only ready
+// ones.
 func (n *namespace) stopped(old []pod) error {
 	ready := n.pods.ready()
-	if len(ready) != replicas-1 || slices.ContainsFunc(ready, func(p pod) bool { return !p.in(old) }) {
+	if len(ready) != n.readyInAStoppedRollout() || slices.ContainsFunc(ready, func(p pod) bool { return !p.in(old) }) {
 		return fmt.Errorf("%s: the rollout has not stopped: the ready pods are %v, and were %v", n.name, ready, old)
 	}
 	return nil
@@ -77,7 +86,7 @@ func TestRolloutStopsAtAWrongSeedName(t *testing.T) {
 			if len(ready) == replicas {
 				t.Fatalf("the rollout has finished with %v", ready)
 			}
-			if len(unready) != 1 || !unready[0].in(waiting) || len(n.pods.ready()) != replicas-1 {
+			if len(unready) != 1 || !unready[0].in(waiting) || len(n.pods.ready()) != n.readyInAStoppedRollout() {
 				waiting, since = unready, time.Now()
 			}
 			if time.Since(since) < standstill {
