@@ -19,7 +19,7 @@ import (
 // These tests back up, restore and write maps while members are missing.
 
 const (
-	rateBackup     = `{"key":"rate","value":"MTAw","value_text":"100"}` + "\n"
+	rateBackup     = `{"key":"rate","value":"MTAw","value_text":"100","last_entry":true}` + "\n"
 	syncAdvice     = "start one, or remove those that will not return"
 	missingWarning = "cannot see may return"
 )

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api"
@@ -28,9 +27,6 @@ func (a *app) readExport(ctx context.Context, args []string) (entries []api.Expo
 		entries, err = readExportFile(args[0])
 	} else {
 		entries, err = parseInput(ctx, a, exportInput, len(args) > 0, exportParser("standard input", maxImported))
-	}
-	if err == nil && mayMeanPlainText(entries) {
-		a.warn(`no entry has value_text, so each value is read as base64: if the values are plain text, name them "value_text"`)
 	}
 	return entries, err
 }
@@ -81,12 +77,4 @@ func checkExported(e api.ExportedEntry, earlier int) error {
 		return fmt.Errorf("line %d: the value has %d bytes, and at most %d are allowed", e.Line, len(e.Value), replica.MaxValue)
 	}
 	return nil
-}
-
-// mayMeanPlainText reports whether some value was read as base64, although nothing shows that the
-// author of the entries meant that.
-func mayMeanPlainText(entries []api.ExportedEntry) bool {
-	hasValue := slices.ContainsFunc(entries, func(e api.ExportedEntry) bool { return len(e.Value) > 0 })
-	knowsBase64 := slices.ContainsFunc(entries, func(e api.ExportedEntry) bool { return e.KnowsBase64 })
-	return hasValue && !knowsBase64
 }

@@ -166,20 +166,10 @@ func TestRepeatedImportStillWaitsUntilTheWritesAreSafe(t *testing.T) {
 	})
 }
 
-func TestImportWarnsIfPlainWordsMayBeReadAsBase64(t *testing.T) {
+func TestDryRunShowsTheStartOfEachValue(t *testing.T) {
 	withTwoAgents(t, func(t *testing.T, s *subject, _ *selkie.Node) {
 		const plain = `{"key":"port","value":"8080"}`
-		for input, wantsWarning := range map[string]bool{
-			plain:                                       true,
-			plain + `{"key":"gone","deleted":true}`:     true,
-			plain + `{"key":"a","value_text":"1"}`:      false,
-			`[{"key":"port","flags":0,"value":"8080"}]`: false,
-			`{"key":"gone","deleted":true}`:             false,
-		} {
-			_, said := s.mustRun(input, "map import m")
-			assert.Equal(t, "a warning that names value_text for "+input, strings.Contains(said, "value_text"), wantsWarning)
-		}
-		plan, _ := s.mustRun(plain+`{"key":"empty","value_text":""}`+exportOf("long", 1, 1000), "map import other --dry-run")
+		plan, _ := s.mustRun(plain+`{"key":"empty","value_text":""}`+exportOf("long", 1, 1000), "map import other --base64 --dry-run")
 		want := "add  port   3 binary bytes: f3 4f 34\nadd  empty  ''\nadd  long0  " + strings.Repeat("x", escape.MaxShort) + "...\n"
 		assert.Equal(t, "the plan", plan, want)
 	})

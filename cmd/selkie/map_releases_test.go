@@ -43,12 +43,17 @@ func TestReleasedExportsAreImportedWhole(t *testing.T) {
 			{release: "14a4973b", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "70f9b73d", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "99780154", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
+			{release: "a3a61fe9", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 		} {
 			for _, format := range sample.formats {
 				name := sample.release + "-" + format
 				file := filepath.Join("testdata", "releases", sample.release, "settings."+format)
 				s.mustRun("", "map import "+name+" "+file)
 				assert.Equal(t, file, maps.Collect(other.Map(name).All()), releasedEntries(sample.hasBinaryKeys))
+
+				s.mustRun("", "map set "+name+" mistake 1")
+				s.mustRun("", "map import --replace "+name+" "+file)
+				assert.Equal(t, file+" as a replacement", maps.Collect(other.Map(name).All()), releasedEntries(sample.hasBinaryKeys))
 			}
 		}
 	})

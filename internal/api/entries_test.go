@@ -57,6 +57,32 @@ func TestExportsAreReadOrTheirLineIsNamed(t *testing.T) {
 	}
 }
 
+func TestEntriesTellHowTheySpellTheirValues(t *testing.T) {
+	for fields, want := range map[string]ValueForm{
+		`"value_text":"8080"`:                    Handwritten,
+		`"deleted":true`:                         Handwritten,
+		`"value":""`:                             Handwritten,
+		`"value":[1,2,3]`:                        Handwritten,
+		`"value_text":""`:                        Explicit,
+		`"value":"MTAw","value_text":"100"`:      Explicit,
+		`"value":"8080","value_is_base64":true`:  Explicit,
+		`"value":"8080","flags":0`:               Explicit,
+		`"value":"gAA="`:                         LikelyBase64,
+		`"value":"gAA\u003d"`:                    LikelyBase64,
+		`"value":"8080"`:                         Ambiguous,
+		`"value":"H4sIAAAAAAAA+8tIzcnJBwCG"`:     LikelyBase64,
+		`"value":"GMT+0100"`:                     Ambiguous,
+		`"Value":"/var/lib"`:                     Ambiguous,
+		`"value":"8080","value_text":null`:       Ambiguous,
+		`"value":"8080","value_is_base64":false`: Ambiguous,
+	} {
+		entry, err := decodeExported([]byte(`{"key":"a",` + fields + "}"))
+		if err != nil || entry.Form != want {
+			t.Errorf("%s has the form %d, want %d: %v", fields, entry.Form, want, err)
+		}
+	}
+}
+
 func TestHugeEntryIsRefusedBeforeItsEnd(t *testing.T) {
 	text := `{"key":"a","value_text":"` + strings.Repeat("x", maxExportedEntry)
 	if got := describeExport(text); !strings.Contains(got, "far larger") {
@@ -68,6 +94,7 @@ func FuzzReadExport(f *testing.F) {
 	for text := range exports {
 		f.Add(text)
 	}
+	f.Add(`{"key":"a","value":"8080","value_is_base64":true,"last_entry":true}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		line := 1
 		for e, err := range ReadExport(strings.NewReader(text)) {

@@ -40,5 +40,5 @@ func TestConvertedEntryOfEtcdKeepsItsKey(t *testing.T) {
 		assert.Must(t, err)
 		entries = append(entries, e)
 	}
-	assert.Equal(t, "the entries", entries, []ExportedEntry{{Line: 1, Key: "b/\xff", Value: []byte("1"), KnowsBase64: true}})
+	assert.Equal(t, "the entries", entries, []ExportedEntry{{Line: 1, Key: "b/\xff", Value: []byte("1"), Form: Explicit}})
 }
