@@ -99,8 +99,9 @@ func (c *Client) WatchMapBatches(ctx context.Context, name string) iter.Seq2[Bat
 }
 
 // Write sets an entry of a shared map, or deletes it if e.Deleted is set. The key has to be UTF-8.
-// It returns once another member or the agent's disk has the write. If neither has it after ten
-// seconds, the status is 504, and the write is not undone.
+// It returns once the agent's disk has the write, and another member if one answers soon. An agent
+// that saves no maps waits for another member, unless it is the whole cluster. The status is 502 if
+// the disk fails, and 504 after ten seconds. Neither error undoes the write.
 func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 	return c.write(ctx, name, writeOf(e), nil)
 }

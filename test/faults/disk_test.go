@@ -173,8 +173,8 @@ func (c *cluster) syncAndCrash() {
 	}
 }
 
-// answerAndCrash awaits a write as the agent's API does, and then lets the writer crash. Either its
-// disk or another member must have the write.
+// answerAndCrash awaits a write as the agent's API does, and then lets the writer crash, or all
+// members if they have disks.
 func (c *cluster) answerAndCrash() {
 	p := c.anyProcess()
 	if !c.mayStop(p) || c.set(p, c.anyKey(), c.anySize()) != nil {
@@ -183,17 +183,22 @@ func (c *cluster) answerAndCrash() {
 	answered := c.maps.writes[len(c.maps.writes)-1]
 	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 	defer cancel()
-	mayKeep := c.hasDisks() || c.hasPeer(p) // The whole cluster answers even without a disk.
+	hadPeer := c.hasPeer(p) // The whole cluster answers even without a disk.
 	err := insight.Of(p.Node).AwaitKept(ctx)
 	c.note("", "%v AwaitKept: %v", p, err)
 	if err != nil {
-		if c.isCalm.Load() && c.hasStreams() {
+		if c.isCalm.Load() && c.hasStreams() && p.disk.workedFor(0) {
 			c.fail("", "%v cannot answer a write in a calm cluster: %v", p, err)
 		}
 		return
 	}
-	answered.isHandedOver = mayKeep
-	c.crash(p)
+	answered.isSaved = c.hasDisks()
+	answered.isHandedOver = !c.hasDisks() && hadPeer
+	if c.hasDisks() && c.rand.IntN(3) == 0 {
+		c.stopAll()
+	} else {
+		c.crash(p)
+	}
 	c.settle()
 }
 
