@@ -49,11 +49,11 @@ func readBatch(w http.ResponseWriter, r *http.Request) (req api.BatchRequest, er
 }
 
 func (s *Server) writeBatch(ctx context.Context, name string, req api.BatchRequest) (applied int, err error) {
-	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
+	ctx, end, err := s.beginWrite(ctx, req.Sync, req.TimeoutSeconds)
 	if err != nil {
 		return 0, err
 	}
-	defer cancel()
+	defer end()
 	name = strings.Clone(name) // The entries would otherwise keep the whole request line.
 	applied, err = s.insight.WriteBatch(name, keysAndValues(req.Entries))
 	if err != nil {

@@ -7,10 +7,11 @@ const (
 	// connectionLimit is the number of connections for DNS. The API serves half as many ordinary
 	// requests.
 	connectionLimit = 256
-	// adminLimit is the number of connections to the API, apart from those for streams. Each holder
-	// and contender of a lease has one.
+	// adminLimit is the number of connections to the API, apart from those for streams and writes.
+	// Each holder and contender of a lease has one.
 	adminLimit  = 2048
 	streamLimit = 240
+	writeLimit  = 256
 )
 
 // MaxConnections returns the limit of this process.
@@ -22,14 +23,18 @@ func maxRequestConnections(maxFiles int) int {
 	return max(min(adminLimit, maxFiles/4), maxConnections(maxFiles))
 }
 
-// maxAdminConnections adds four connections for every three streams, because a listener keeps a
-// quarter of its connections for new clients.
+// maxAdminConnections adds four connections for every three streams or writes, because a listener
+// keeps a quarter of its connections for new clients.
 func maxAdminConnections(maxFiles int) int {
-	return maxRequestConnections(maxFiles) + (MaxStreams(maxFiles)+2)/3*4
+	return maxRequestConnections(maxFiles) + (MaxStreams(maxFiles)+MaxWrites(maxFiles)+2)/3*4
 }
 
 // MaxStreams returns how many streams the API may serve in a process that may open maxFiles files.
 func MaxStreams(maxFiles int) int { return max(min(streamLimit, maxFiles/16), 4) }
+
+// MaxWrites returns how many writes to maps the API may serve at a time in a process that may open
+// maxFiles files.
+func MaxWrites(maxFiles int) int { return max(min(writeLimit, maxFiles/8), 8) }
 
 // MaxRequests returns how many requests about leases, and how many others, the API may serve at a
 // time in a process that may open maxFiles files. Together they leave room for probes.

@@ -9,11 +9,11 @@ import (
 func TestFullPoolsLeaveConnectionsForProbes(t *testing.T) {
 	for files := range 10_000 {
 		leases, others := MaxRequests(files)
-		streams := MaxStreams(files)
-		if leases+others+streams >= maxAdminConnections(files)/4*3 || streams < others/2 {
-			t.Fatalf("%d files allow %d requests about leases, %d others and %d streams", files, leases, others, streams)
+		streams, writes := MaxStreams(files), MaxWrites(files)
+		if leases+others+streams+writes >= maxAdminConnections(files)/4*3 || streams < others/2 || writes < others {
+			t.Fatalf("%d files allow %d requests about leases, %d others, %d streams and %d writes", files, leases, others, streams, writes)
 		}
 	}
 	leases, others := MaxRequests(8192)
-	assert.Equal(t, "the limits", []int{leases, others, MaxStreams(3840)}, []int{1344, 128, 240})
+	assert.Equal(t, "the limits", []int{leases, others, MaxStreams(3840), MaxWrites(2048)}, []int{1344, 128, 240, 256})
 }
