@@ -21,7 +21,9 @@ func (s *Server) postBatch(w http.ResponseWriter, r *http.Request) {
 	}
 	noteApplied(r.Context(), result.Applied)
 	if err != nil {
-		refuseWith(w, statusOf(err), api.Failure{Error: err.Error(), Applied: &result.Applied})
+		failure := failureOf(err)
+		failure.Applied = &result.Applied
+		refuseWith(w, statusOf(err), failure)
 		return
 	}
 	result.Synced = req.Sync
