@@ -20,7 +20,7 @@ import (
 // importKeys writes keys with values of 100 bytes as "selkie map import" does through an agent, and
 // returns how long that took.
 func importKeys(t *testing.T, n *selkie.Node, count int) time.Duration {
-	const batchEntries, requestTime, pause = 128, 2 * time.Millisecond, 250 * time.Millisecond
+	const batchEntries, requestTime, pause = 512, 2 * time.Millisecond, 250 * time.Millisecond
 	agent, began := insight.Of(n), time.Now()
 	for done := 0; done < count; {
 		time.Sleep(requestTime)
