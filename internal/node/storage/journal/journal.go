@@ -275,8 +275,9 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 			return err
 		}
 		rest := pause
+		began := j.running()
 		if j.flush(snapshot) != nil {
-			rest = retry
+			rest = retry - coolDown(j.running()-began, stop)
 			chans.Signal(j.wake)
 		} else if j.compaction == nil && j.file.size > j.compactAt {
 			j.compact(snapshot)
@@ -287,6 +288,17 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 		case <-stop:
 		}
 	}
+}
+
+// coolDown pauses after a failed attempt, even if callers wait, and returns the length of the pause.
+// An attempt may cost a whole snapshot, so those that take milliseconds get a tenth of the time.
+func coolDown(attempt time.Duration, stop <-chan struct{}) time.Duration {
+	length := min(9*attempt.Truncate(time.Millisecond), retry)
+	select {
+	case <-time.After(length):
+	case <-stop:
+	}
+	return length
 }
 
 func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
