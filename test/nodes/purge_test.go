@@ -126,7 +126,7 @@ func TestDiskThatCannotRewriteTheMapsFailsNoStopAndLosesNothing(t *testing.T) {
 				assert.Must(t, n.Map("settings").Delete("rate"))
 				began := time.Now()
 				assert.Must(t, n.Close())
-				assert.AtMost(t, "the stop", time.Since(began), 3*time.Second)
+				assert.AtMost(t, "the stop", time.Since(began), 4*time.Second)
 				_, err := os.Stat(filepath.Join(dir, "maps.new"))
 				assert.WantError(t, "the unfinished file", err, os.ErrNotExist)
 

@@ -60,6 +60,8 @@ func (g *agent) wait() error {
 	case !left:
 		err = g.leave(context.Background(), signals.isRestart.Load())
 	}
+	// Saving large maps takes a while. The next process needs the endpoints, and waits for the rest.
+	g.admin.Close()
 	if err = errors.Join(err, g.node.Close()); err != nil {
 		g.log.Error(strings.ReplaceAll(err.Error(), "\n", "; ")) // The log would escape the line breaks of joined errors.
 		return exit.Errorf(exit.Failed, "%w", exit.ErrSaid)
