@@ -49,6 +49,12 @@ func (n *namespace) moveTo(image string) {
 		n.rollOut()
 	}
 	n.wantReplaced(old)
+	// The rollout of the DaemonSet is finished while its last old pod is still stopping.
+	if n.workload.name == daemonSet.name {
+		for _, p := range old {
+			n.Run("kubectl wait --for=delete --timeout=1m pod/" + p.Metadata.Name)
+		}
+	}
 	if images := n.Run("kubectl get pods -o jsonpath='{.items[*].spec.containers[*].image}' | xargs -n 1 | sort -u"); images != image+"\n" {
 		n.t.Errorf("the pods run %s", images)
 	}
