@@ -22,13 +22,16 @@ const Name = "state"
 // MapsName is the name of the file of the maps, which lies beside it.
 const MapsName = "maps"
 
+// LockName is the name of the file that [Lock] creates.
+const LockName = "lock"
+
 // Lock creates and locks a data directory. The result is nil where there are no locks. If another
 // node has the directory, the error is [durable.ErrLocked].
 func Lock(dir string, log *slog.Logger) (io.Closer, error) {
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	lock, err := durable.Lock(filepath.Join(dir, "lock"))
+	lock, err := durable.Lock(filepath.Join(dir, LockName))
 	if errors.Is(err, errors.ErrUnsupported) {
 		log.Warn("the data directory cannot be locked: see to it that no other node uses it", "dir", dir)
 		return nil, nil
