@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/durable"
 )
 
 // MustRead returns the content of a file.
@@ -35,7 +35,7 @@ func PrivateFile(t *testing.T, name string, content []byte) string {
 func SocketDir(t testing.TB) string {
 	t.Helper()
 	parent := "/tmp"
-	if runtime.GOOS == "windows" || safefile.CheckDir(parent) != nil {
+	if runtime.GOOS == "windows" || durable.CheckDir(parent) != nil {
 		parent = os.TempDir()
 	}
 	dir, err := os.MkdirTemp(parent, "s") //nolint:usetesting // the path of t.TempDir is too long

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/durable"
 )
 
 // A machine has the directories in which one user looks for the sockets of agents. A socket is
@@ -115,7 +116,7 @@ func CheckOwn(name string) error {
 		for !safefile.Exists(existing) && existing != filepath.Dir(existing) {
 			existing = filepath.Dir(existing)
 		}
-		isUsable := len(filepath.Join(dir, name)) <= maxPath && safefile.CheckDir(dir) == nil && (existing != dir || belongs(dir, m.user) == nil)
+		isUsable := len(filepath.Join(dir, name)) <= maxPath && durable.CheckDir(dir) == nil && (existing != dir || belongs(dir, m.user) == nil)
 		if isUsable && (m.isInit || safefile.CheckPath(existing) == nil && !isReplaceableIn(existing)) {
 			return nil
 		}
@@ -141,7 +142,7 @@ func (m machine) prepare(dir, name string) error {
 	if err := belongs(dir, m.user); err != nil {
 		return err
 	}
-	if err := safefile.CheckDir(dir); err != nil {
+	if err := durable.CheckDir(dir); err != nil {
 		return cmp.Or(errors.Unwrap(err), err) // the caller names the directory
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/input"
@@ -68,7 +67,7 @@ func (v *validator) validateAhead(ctx context.Context) (*Plan, error) {
 		}
 	}
 	if dir := p.group.Dir; dir != "" && dir != open.group.Dir {
-		if err := safefile.CheckDir(dir); err != nil {
+		if err := durable.CheckDir(dir); err != nil {
 			return nil, fmt.Errorf("%s: %w", v.set.Called("data-dir"), err)
 		}
 	}
@@ -98,7 +97,7 @@ func (v *validator) foreseeAdmin(ctx context.Context, p *Plan) error {
 		case err != nil:
 			return err
 		}
-		return safefile.CheckDir(dir)
+		return durable.CheckDir(dir)
 	}
 	return nil
 }
@@ -128,7 +127,7 @@ func (v *validator) foreseeHTTP(ctx context.Context, p *Plan) error {
 }
 
 func foreseeDataDir(dir string) error {
-	if err := safefile.CheckDir(dir); err != nil {
+	if err := durable.CheckDir(dir); err != nil {
 		return err
 	}
 	_, err := durable.Load(filepath.Join(dir, statefile.Name))

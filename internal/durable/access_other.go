@@ -1,6 +1,6 @@
 //go:build !unix
 
-package safefile
+package durable
 
 // mayWrite returns nil: only an attempt would tell.
 func mayWrite(string) error { return nil }
