@@ -36,6 +36,13 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} reports the problem {{ $labels.kind }}'
       description: "'selkie info' on that machine says more."
+  - alert: SelkieMapsUnrelated
+    expr: max by (job) (selkie_problems{kind="unrelated", exported_kind=""} or selkie_problems{exported_kind="unrelated"}) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'Members of {{ $labels.job }} have the maps of different clusters, so writes reach only one side'
+      description: "'selkie doctor' names the other side, and the commands that merge the maps or give up those of one side."
   - alert: SelkieMembersMissing
     expr: min by (job) (selkie_members{state="alive", exported_state=""} or selkie_members{exported_state="alive"}) < count by (job) (selkie_build_info)
     for: 2m

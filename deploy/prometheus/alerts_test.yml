@@ -18,6 +18,22 @@ tests:
   - {eval_time: 60m, alertname: SelkieAgentGone}
   - {eval_time: 60m, alertname: SelkieSuspected}
 
+- name: maps of another cluster
+  interval: 1m
+  input_series:
+  - {series: 'selkie_problems{job="selkie", instance="a", kind="unrelated"}', values: 0x4 1x10 0x10}
+  - {series: 'selkie_problems{job="selkie", instance="b", kind="unrelated"}', values: 0x4 1x10 0x10}
+  alert_rule_test:
+  - {eval_time: 4m, alertname: SelkieMapsUnrelated}
+  - eval_time: 10m
+    alertname: SelkieMapsUnrelated
+    exp_alerts:
+    - exp_labels: {job: selkie, severity: critical}
+      exp_annotations:
+        summary: Members of selkie have the maps of different clusters, so writes reach only one side
+        description: "'selkie doctor' names the other side, and the commands that merge the maps or give up those of one side."
+  - {eval_time: 20m, alertname: SelkieMapsUnrelated}
+
 - name: a split cluster
   interval: 1m
   input_series:
