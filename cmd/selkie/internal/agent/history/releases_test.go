@@ -25,6 +25,7 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"14a4973b": "2027-01-03",
 		"70f9b73d": "2027-01-04",
 		"99780154": "2027-01-06",
+		"a3a61fe9": "2027-01-09",
 	} {
 		soonAfter := clitest.ParseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, clitest.ReleasedFile(t, release, "history"), soonAfter) })

@@ -51,6 +51,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"99780154", "keys-dropped", "03a2ed80 0c0d6d9f", "03a2ed80 0c0d6d9f", [2]string{"2027-01-05", "2027-01-06"}},
 		{"99780154", "keys-none", "none 0c0d6d9f", "none 0c0d6d9f", [2]string{"2027-01-06", "2027-01-07"}},
 		{"99780154", "keys-none-retired", "0c0d6d9f none", "0c0d6d9f", [2]string{"2027-01-06", "2027-01-07"}},
+		{"a3a61fe9", "keys", "add67fdf 09b3ef71 f981b0d8", "add67fdf 09b3ef71", [2]string{"2027-01-09", "2027-01-10"}},
+		{"a3a61fe9", "keys-dropped", "add67fdf 09b3ef71", "add67fdf 09b3ef71", [2]string{"2027-01-08", "2027-01-09"}},
+		{"a3a61fe9", "keys-none", "none 09b3ef71", "none 09b3ef71", [2]string{"2027-01-09", "2027-01-10"}},
+		{"a3a61fe9", "keys-none-retired", "09b3ef71 none", "09b3ef71", [2]string{"2027-01-09", "2027-01-10"}},
 	} {
 		text := clitest.ReleasedFile(t, sample.release, sample.name)
 		f, err := ReadFile(clitest.PrivateFile(t, "keys", text), false)
@@ -105,6 +109,10 @@ var releasedDrops = map[string]struct {
 	"99780154": {
 		kept:    []string{"03a2ed80", "0c0d6d9f"},
 		dropped: map[string]string{"5fc4f98b": "2027-01-05 09:53:28", "4a2b725e": "2027-01-05 09:53:26"},
+	},
+	"a3a61fe9": {
+		kept:    []string{"add67fdf", "09b3ef71"},
+		dropped: map[string]string{"f981b0d8": "2027-01-08 12:20:00", "48de06ea": "2027-01-08 12:19:58"},
 	},
 }
 

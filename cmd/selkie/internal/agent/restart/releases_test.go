@@ -27,6 +27,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "14a4973b", soonAfter: "2027-01-02 23:47:13", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "70f9b73d", soonAfter: "2027-01-03 15:31:32", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "99780154", soonAfter: "2027-01-05 09:53:35", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "a3a61fe9", soonAfter: "2027-01-08 12:20:08", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := clitest.ReleasedFile(t, sample.release, "restart")
@@ -83,6 +84,11 @@ func TestReleasedRestartFileHasItsLease(t *testing.T) {
 			release: "99780154", soonAfter: "2027-01-05 09:53:35",
 			holder: "ann:13939:ccqfcvcsa5 secret=LKUZZQWHLJAG5POEAWA5",
 			token:  1799142805534938, expires: "2027-01-05 09:53:38.220431337",
+		},
+		{
+			release: "a3a61fe9", soonAfter: "2027-01-08 12:20:08",
+			holder: "vm:5210:pcgrp6eh2m secret=DQ5EDIQDL4C5ZD2DJJ4N",
+			token:  1799410797306655, expires: "2027-01-08 12:20:11.26688643",
 		},
 	} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "restart", clitest.ReleasedFile(t, sample.release, "restart")))

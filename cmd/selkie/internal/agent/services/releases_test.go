@@ -2,6 +2,7 @@ package services
 
 import (
 	"github.com/pelletier/go-toml/v2"
+	"log/slog"
 	"path/filepath"
 	"testing"
 	"time"
@@ -28,6 +29,12 @@ func TestReleasedConfigFileHasItsFailover(t *testing.T) {
 	db := releasedOffers(t, "14a4973b")["db"]
 	assert.Equal(t, "failover", db.failover, 10*time.Second)
 	assert.Equal(t, "start-time", db.startTime, 2*time.Minute)
+}
+
+func TestReleasedStandbyFileHasItsLabels(t *testing.T) {
+	dir := filepath.Dir(clitest.PrivateFile(t, standbyFileName, clitest.ReleasedFile(t, "a3a61fe9", "standbys")))
+	f := openStandbyFile(dir, slog.New(slog.DiscardHandler))
+	assert.Equal(t, "the remembered labels", f.leaseLabels(labelledDB("ro,rw,v1")), "rw,v1")
 }
 
 // releasedOffers returns the services in the config file of a release.

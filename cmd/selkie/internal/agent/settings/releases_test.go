@@ -16,6 +16,7 @@ import (
 // releasesWithServices are the releases whose samples have services, TLS and a drain.
 var releasesWithServices = []string{
 	"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b", "70f9b73d", "99780154",
+	"a3a61fe9",
 }
 
 func TestReleasedConfigFilesOpen(t *testing.T) {
@@ -44,7 +45,8 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		read-token-file=read-token app-token-file=app-token log-changes=true
 		check-option=[web.interval=5s,db.timeout=1s,db.standby=true,api.failures=4,` +
 		`api:8081.skip-verify=true,api:8082.server-name=api.example.com,api:8082.ca-file=ca.crt,` +
-		`db.failover=10s,db.start-time=2m]`
+		`db.failover=10s,db.start-time=2m] `
+	const since012 = `forwarded-port=[8080,8081]`
 	for release, all := range map[string]string{
 		"b2bd704":  both,
 		"dc9418c":  both + since02,
@@ -57,6 +59,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		"14a4973b": both + since02 + since03 + since04 + since05 + since06 + since09,
 		"70f9b73d": both + since02 + since03 + since04 + since05 + since06 + since09,
 		"99780154": both + since02 + since03 + since04 + since05 + since06 + since09,
+		"a3a61fe9": both + since02 + since03 + since04 + since05 + since06 + since09 + since012,
 	} {
 		s, err := load(t, nil, nil, string(clitest.ReleasedFile(t, release, "agent.toml")))
 		if err != nil {
@@ -128,7 +131,7 @@ func TestReleasedDrainOpens(t *testing.T) {
 }
 
 func TestReleasedDrainOfAServiceOpens(t *testing.T) {
-	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b", "70f9b73d", "99780154"} {
+	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b", "70f9b73d", "99780154", "a3a61fe9"} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", clitest.ReleasedFile(t, release, "drain-web")))
 		var p Plan
 		assert.Must(t, newValidator(&Settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
