@@ -19,6 +19,7 @@ type Agent struct {
 
 	t          *testing.T
 	flags      []string
+	stateHome  string             // If set, the default directory in it replaces the data directory.
 	inNetwork  func(start func()) // calls start in the agent's network namespace
 	events     recorder
 	generation uint64             // at the latest start
@@ -33,9 +34,14 @@ func (a *Agent) Start(v *Version) {
 	}
 	v.prepare(a.t)
 	cmd := exec.Command(v.binary, "agent", "--name", a.Name, "--bind", a.Addr, "--admin", a.Admin(),
-		"--key-file", "key", "--data-dir", "data", "--while-input")
-	cmd.Args = append(cmd.Args, a.flags...)
+		"--key-file", "key", "--while-input")
 	cmd.Dir, cmd.Env = a.Dir, environment()
+	if a.stateHome == "" {
+		cmd.Args = append(cmd.Args, "--data-dir", "data")
+	} else {
+		cmd.Env = append(cmd.Env, "XDG_STATE_HOME="+a.stateHome)
+	}
+	cmd.Args = append(cmd.Args, a.flags...)
 	// The pipe ends the agent if the test is killed.
 	_, err := cmd.StdinPipe()
 	assert.Must(a.t, err)
