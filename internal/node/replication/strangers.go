@@ -107,12 +107,13 @@ func (m *Maps) greetIfNeeded(ctx context.Context, to swim.ID) error {
 }
 
 // passStranger tells the joining that a member has no maps for us. It returns flagComplete if the
-// node has to wait for that member instead, because it is a seed with the maps of a cluster.
+// node has to wait for that member instead, because it is a seed with the maps of a cluster, and
+// ours are those of a single machine.
 func (m *Maps) passStranger(id swim.ID, flags byte) byte {
 	switch {
 	case m.cfg.Joining.Standing().IsRefreshing:
 		m.noteCopy(joining.Copy{From: id, HasJoined: true})
-	case flags&flagComplete != 0 && m.cfg.IsSeed(id):
+	case flags&flagComplete != 0 && !m.Status().identity.WasShared() && m.cfg.IsSeed(id):
 		return flagComplete
 	default:
 		m.noteCopy(joining.Copy{From: id})
