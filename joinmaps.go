@@ -120,7 +120,9 @@ func cannotCompare(ctx context.Context, at netip.AddrPort, err error) error {
 	}
 	return &insight.ConflictError{
 		Reason: fmt.Sprintf("the maps of this member cannot be compared with those of %v, which needs a connection: %v", at, err),
-		Advice: adviceFor(at),
+		Advice: fmt.Sprintf(keptAdvice+`
+Allow TCP to %v, and try again.
+To merge them unseen, so that the later write of each key wins, run 'selkie join --force %[1]v', or call Node.ForceJoin.`, at),
 	}
 }
 
@@ -129,7 +131,8 @@ const keptAdvice = "Both sides keep their maps."
 func adviceFor(at netip.AddrPort) string {
 	return fmt.Sprintf(keptAdvice+`
 To merge them, so that the later write of each key wins, run 'selkie join --force %v'.
-To take those maps and set this member's aside, run 'selkie join --take-maps %[1]v'.`, at)
+To give up this side's maps, run 'selkie join --take-maps %[1]v' on each member of it.
+A Go program calls Node.ForceJoin or Node.JoinAndTakeMaps.`, at)
 }
 
 // identityOfStranger asks a member that the node has not joined for the identity of its maps. It is
