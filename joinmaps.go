@@ -78,6 +78,17 @@ func (n *Node) relateToSeed(ctx context.Context, seed ID, choice mapsChoice) err
 	return n.mergeUnlessConflict(ctx, at, seed, theirs)
 }
 
+// mergeLate finishes a forced join for a seed that has answered after the call.
+func (n *Node) mergeLate(ctx context.Context, _ netip.AddrPort, seed ID) error {
+	if err := n.loop.DoErr(func() error { return n.core.Announce(seed, n.out) }); err != nil {
+		return err
+	}
+	if err := n.loop.Await(ctx, func() bool { return n.loop.IsActive(seed) }); err != nil {
+		return err
+	}
+	return n.relateToSeed(ctx, seed, mergeMaps)
+}
+
 // backupTime is how long the disk has for the backup of the maps, while writes wait.
 const backupTime = 30 * time.Second
 

@@ -35,6 +35,9 @@ func (d *Finder) ask(s *source, c *seedset.Contact) {
 		}
 		return
 	}
+	if s.joining != nil { // What an earlier call of Join has chosen for the address no longer holds.
+		d.stopAskingLater(c.ID.Addr())
+	}
 	c.IsAsked = true
 	d.loop.Go(func() {
 		var ways sync.WaitGroup
