@@ -63,11 +63,15 @@ func (g *agent) wait() error {
 	// Saving large maps takes a while. The next process needs the endpoints, and waits for the rest.
 	g.admin.Close()
 	if err = errors.Join(err, g.node.Close()); err != nil {
-		g.log.Error(strings.ReplaceAll(err.Error(), "\n", "; ")) // The log would escape the line breaks of joined errors.
+		g.log.Error(inOneLine(err))
 		return exit.Errorf(exit.Failed, "%w", exit.ErrSaid)
 	}
 	return nil
 }
+
+// inOneLine returns the text of joined errors without line breaks, which the log and the commands
+// would escape.
+func inOneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
 // awaitEnd returns when it is time to leave, the agent has left, or it has to start again at a new
 // address. It calls stopping with the time of a drain that comes first.
