@@ -13,7 +13,8 @@ import (
 
 // This file finds out how far the answers of an agent speak for its cluster.
 
-const incompleteWarning = "this agent has not found its cluster or is still copying from it, so there may be more than it lists"
+// incompleteWarning is followed by the agent's reason.
+const incompleteWarning = "this agent does not know its cluster, so there may be more than it lists: "
 
 // oldestRelease is the minor version of the oldest agent that the commands support.
 const oldestRelease = 11
@@ -32,10 +33,13 @@ func (a *app) whyIncomplete(ctx context.Context) string {
 	return self.Incomplete
 }
 
-func (a *app) warnIfIncomplete(ctx context.Context) {
-	if a.whyIncomplete(ctx) != "" {
-		a.warn(incompleteWarning)
+// warnIfIncomplete warns if the agent does not know its cluster, and reports whether it has warned.
+func (a *app) warnIfIncomplete(ctx context.Context) bool {
+	why := a.whyIncomplete(ctx)
+	if why != "" {
+		a.warn(incompleteWarning + why)
 	}
+	return why != ""
 }
 
 // warnOfUnknownFailures passes on the agent's warning that its list may lack members that are down.

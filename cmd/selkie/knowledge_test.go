@@ -103,7 +103,7 @@ func (s *subject) answers() map[string]bool {
 	code, said := s.runNow("map", "list", "m")
 	answers["selkie map list"] = code == exit.Done && said == ""
 	_, said = s.runNow("members", "--name", "absent")
-	answers["selkie members"] = !strings.Contains(said, "has not found its cluster")
+	answers["selkie members"] = !strings.Contains(said, incompleteWarning)
 	return answers
 }
 
