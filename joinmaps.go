@@ -104,7 +104,9 @@ func (n *Node) takeMapsOf(ctx context.Context, theirs replica.Identity) error {
 	}
 	if hasTaken {
 		n.loop.DoIfOpen(n.readiness.Restart)
-		n.maps.reportSetAside("this member has dropped its maps, and taken those of another cluster", file)
+		// The time tells two reports apart, even if neither names a backup.
+		when := time.Now().UTC().Format(time.RFC3339)
+		n.maps.reportSetAside("this member dropped its maps at "+when+", and took those of another cluster", file)
 	}
 	return nil
 }
