@@ -35,9 +35,10 @@ func (d *Service) HandleDatagram(m link.Message) (isOurs bool, err error) {
 		err = l.take(f, &by)
 	}
 	l.sendDatagrams()
-	if l.pipe != nil && len(l.pipe.queue) > 0 || l.detour != nil && len(l.detour.queue) > 0 {
+	if pipe := l.pipes.route; pipe != nil && len(pipe.queue) > 0 || l.detour != nil && len(l.detour.queue) > 0 {
 		l.wakeBy(by.now) // The timer unlocks the line, which sends these frames.
 	}
+	l.wakeBy(l.path.Due())
 	return isOurs, err
 }
 

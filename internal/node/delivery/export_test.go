@@ -42,9 +42,9 @@ type countedRelays struct {
 	searches atomic.Int32
 }
 
-func (r *countedRelays) FindRelay(ctx context.Context, to swim.ID, question []byte, count int) (swim.ID, bool) {
+func (r *countedRelays) FindRelay(ctx context.Context, to swim.ID, question []byte, named []swim.ID, count int) swim.ID {
 	r.searches.Add(1)
-	return r.Relays.FindRelay(ctx, to, question, count)
+	return r.Relays.FindRelay(ctx, to, question, named, count)
 }
 
 // CountRelays returns a function that counts the members which carry batches from now on. No call

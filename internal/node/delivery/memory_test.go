@@ -29,7 +29,7 @@ func callCarelessly(t *testing.T, l *line, kind link.Kind, calls uint64) {
 	for i := range calls {
 		outcomeOfCopy(t, l, kind, 2*i, 0)
 		m, _ := l.queues.plain.first()
-		if m.Request != nil && l.debts.hasRoom(1+len(answer)) {
+		if m.Request != nil && l.debts.reserve(&l.owedBytes, 1+len(answer)) {
 			l.oweAnswer(m.Request, keepAnswer(answerGiven, answer))
 		}
 	}

@@ -114,12 +114,15 @@ func (r *Request) couldBeServed() bool {
 // admit reports whether to deliver the request to the application. If not, it rejects the request.
 func (r *Request) admit() bool {
 	d := r.line.Service
-	if r.inbox.isLate(r, d.env.Clock()) {
+	now := d.env.Clock()
+	if r.inbox.isLate(r, now) {
 		_ = r.respond(answerBusy, nil) // This fails only after Close.
 		return false
 	}
 	isWanted := !r.hasEnded.Load()
-	if isWanted && r.version != d.lines.version.Load() { // The caller was active at that version.
+	// A request that has just arrived shows that its caller lives, whatever an outage has suggested.
+	hasWaited := now.Sub(r.arrived) > d.client.RoundTrip()
+	if isWanted && hasWaited && r.version != d.lines.version.Load() { // The caller was active at that version.
 		d.env.DoIfOpen(func() { isWanted = r.from == d.core.Self().ID || loop.IsActive(d.core, r.from) })
 	}
 	if !isWanted {

@@ -28,8 +28,7 @@ type route struct {
 	isDirty  bool // The route is in the line's list of dirty routes.
 	isBroken bool
 
-	*pipe         // The pipe is nil for other ways.
-	via   swim.ID // A detour leads through this member.
+	*pipe // The pipe is nil for other ways.
 }
 
 // streams stands for the route of whatever has come over a stream. It is never changed.
@@ -43,6 +42,7 @@ type step struct {
 	request *Request // If this is set, the frame is the outcome of the request.
 	kind    link.Kind
 	result  outcome
+	size    int // A probe is padded to this size.
 }
 
 const (
@@ -54,6 +54,10 @@ const (
 
 // isReliable reports whether a route delivers what it takes unless it breaks. It may be nil.
 func (r *route) isReliable() bool { return r != nil && r.way >= byPipe && !r.isBroken }
+
+// passesOnce reports whether a route hands a copy to at most one process. Streams and detours try
+// again by themselves, and may then reach the successor of a process that has taken the copy.
+func (r *route) passesOnce() bool { return r.way == byDatagram || r.way == byPipe }
 
 // enqueue queues a frame, which leaves when the line is unlocked. It reports false if the frame is
 // dropped. A pipe or a detour must lose none, so it breaks then.
@@ -79,11 +83,10 @@ func (l *line) dropRoute(r *route) {
 	r.isBroken = true
 	r.queue = nil
 	switch r {
-	case l.pipe:
-		l.pipe = nil
+	case l.pipes.route:
+		l.pipes.route = nil
 	case l.detour:
 		l.detour = nil
-		l.isCut = false
 	}
 	if r.pipe != nil {
 		chans.Signal(r.wake)
@@ -109,6 +112,7 @@ func (l *line) unlock() {
 			l.startDatagrams()
 		}
 	}
+	l.wakeBy(l.path.Due())
 	l.mu.Unlock()
 }
 
@@ -120,7 +124,7 @@ func (l *line) drain(r *route, most int, send func(frame)) (count int) {
 	for size := 0; taken < len(r.queue) && size < most; taken++ {
 		s := r.queue[taken]
 		if s.kind == link.KindReceipt {
-			count += l.drainReceipts(r.room, send)
+			count += l.receipts.drain(l.room(r), send)
 		} else if f, isWanted := l.frameOf(s, r, now); isWanted {
 			size += f.size()
 			count++
@@ -145,7 +149,8 @@ func (l *line) frameOf(s step, r *route, now swim.Instant) (frame, bool) {
 	case s.call != nil:
 		return l.copyOf(s.call, now), true
 	case s.kind == link.KindAgain:
-		return frame{kind: s.kind, number: s.number}, true
+		padding := make([]byte, max(s.size-numberSize-len(l.introduction), 0))
+		return frame{kind: s.kind, number: s.number, rest: padding}, true
 	case s.request != nil && s.request.hasEnded.Load():
 		return frame{}, false
 	case s.request != nil:
@@ -153,19 +158,6 @@ func (l *line) frameOf(s step, r *route, now swim.Instant) (frame, bool) {
 	}
 	l.scratch = append(l.scratch[:0], byte(s.result))
 	return frame{kind: link.KindDone, number: s.number, head: l.scratch, rest: answer}, true
-}
-
-// drainReceipts passes the collected receipts to send, in frames of at most room bytes.
-func (l *line) drainReceipts(room int, send func(frame)) (count int) {
-	most := max(min(room, batchSize)/numberSize, 1) * numberSize
-	for numbers := l.receipts; len(numbers) > 0; count++ {
-		size := min(len(numbers), most)
-		first := binary.BigEndian.Uint64(numbers)
-		send(frame{kind: link.KindReceipt, number: first, rest: numbers[numberSize:size]})
-		numbers = numbers[size:]
-	}
-	l.receipts = l.receipts[:0]
-	return count
 }
 
 // appendMessage appends a frame as a message of its own, up to its field rest.
@@ -182,8 +174,8 @@ func (l *line) appendMessage(b []byte, f frame) []byte {
 func (l *line) appendBatch(b []byte, r *route) (_ []byte, count int) {
 	b = l.appendMessage(b, frame{kind: link.KindBatch})
 	add := func(f frame) { b = f.appendTo(b) }
-	if r == l.pipe { // Early receipts let the member use the memory of its answers again.
-		count = l.drainReceipts(r.room, add)
+	if r == l.pipes.route { // Early receipts let the member use the memory of its answers again.
+		count = l.receipts.drain(r.room, add)
 	}
 	count += l.drain(r, batchSize, add)
 	return b, count

@@ -82,7 +82,12 @@ func (s *seen) add(number uint64, most int) {
 		s.spans = slices.Insert(s.spans, i, span{offset, offset})
 	}
 	if excess := len(s.spans) - most; excess > 0 {
-		s.floor = s.spans[excess-1].last
-		s.spans = s.spans[excess:]
+		s.forget(excess)
 	}
+}
+
+// forget forgets some of the oldest spans.
+func (s *seen) forget(count int) {
+	s.floor = s.spans[count-1].last
+	s.spans = s.spans[count:]
 }

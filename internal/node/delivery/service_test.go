@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/paths"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -25,6 +26,7 @@ func idleDeliveriesOn(t *testing.T, wire loop.Wire) (*Service, *parttest.Tap) {
 	r, p := parttest.IdleClientOn(t, wire)
 	d := NewService(Config{
 		Loop: p.Loop, Client: r, Self: identity.NewSelf(p.Loop), MaxMessage: 1 << 20, InboxSize: 1024,
+		Paths:      paths.NewTable(paths.Config{Clock: p.Loop.Clock}),
 		Go:         func(func(context.Context)) {},
 		IsHeldBack: func(swim.Addr) bool { return false },
 		Inspect:    func(Message) bool { return false },
@@ -175,7 +177,7 @@ func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
 
 func TestAnswerMayFillItsRoom(t *testing.T) {
 	for room, want := range map[int]outcome{outcomeSize: outcomeLarge, outcomeSize + 1: outcomeAnswered} {
-		r := &Request{answer: keepAnswer(answerGiven, nil)}
+		r := &Request{line: &line{}, answer: keepAnswer(answerGiven, nil)}
 		got, _ := r.outcomeFor(&route{room: room}, 0)
 		assert.Equal(t, fmt.Sprint("room ", room), got, want)
 	}

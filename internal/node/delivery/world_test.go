@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"flag"
 	"fmt"
 	"net/netip"
@@ -106,8 +107,8 @@ type result struct {
 
 func (r result) percentile(p int) time.Duration { return r.times[p*(len(r.times)-1)/100] }
 
-// run makes the calls of a load. It fails the test if one arrives twice, has the wrong sender, or
-// gets the wrong answer.
+// run makes the calls of a load. It fails the test if one arrives twice, has the wrong sender, gets
+// the wrong answer, or arrives although its error denies that.
 func (w *world) run(l load) (r result) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
@@ -127,12 +128,16 @@ func (w *world) run(l load) (r result) {
 	callerBefore, othersBefore := w.traffic()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
+	var undelivered []int
 	for i := range r.calls {
 		calls.Go(func() {
 			began := time.Now()
 			err := w.call(ctx, topic, l, binary.BigEndian.AppendUint64(nil, uint64(i)))
 			mu.Lock()
 			defer mu.Unlock()
+			if errors.Is(err, selkie.ErrNotDelivered) {
+				undelivered = append(undelivered, i)
+			}
 			if err != nil {
 				r.errors = append(r.errors, err)
 			} else {
@@ -142,6 +147,11 @@ func (w *world) run(l load) (r result) {
 		time.Sleep(time.Second / time.Duration(l.rate))
 	}
 	calls.Wait()
+	for _, i := range undelivered {
+		if arrivals[i].Load() > 0 {
+			w.t.Errorf("call %d has arrived, although its error is ErrNotDelivered", i)
+		}
+	}
 	slices.Sort(r.times)
 	r.ofCaller, r.ofOthers = w.traffic()
 	r.ofCaller = r.ofCaller.Since(callerBefore)

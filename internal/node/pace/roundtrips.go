@@ -236,6 +236,11 @@ func (r *RoundTrips) Base(member swim.ID) time.Duration {
 	return max(e.recent(), r.quickest.recent()).duration()
 }
 
+// IsLate reports whether a queue has delayed an answer of a member.
+func (r *RoundTrips) IsLate(member swim.ID, took time.Duration) bool {
+	return took > r.Base(member)+r.target
+}
+
 // Prune forgets the addresses without an active member, once they outnumber the active members.
 func (r *RoundTrips) Prune(active int, isActive func(swim.Addr) bool) {
 	r.mu.Lock()

@@ -14,9 +14,13 @@ func (c *Adapter) CallThrough(ctx context.Context, via, to swim.ID, question []b
 	return c.endpoint.CallThrough(ctx, via, to, question, answerSize)
 }
 
-// FindRelay asks a member through up to count relays: the one that the core prefers, the one that
-// was found last, and then random ones. It returns the first that brings an answer.
-func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte, count int) (swim.ID, bool) {
+// maxNamedRelays is how many of the relays that a call names are asked.
+const maxNamedRelays = 8
+
+// FindRelay asks a member through the named relays that are active, and up to count others: the one
+// that the core prefers, the one that was found last, and then random ones. It returns the first
+// that brings an answer, or zero.
+func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte, named []swim.ID, count int) swim.ID {
 	preferred, others := c.relaysFor(to)
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	if last := c.foundRelay.Load(); last != nil {
@@ -27,7 +31,14 @@ func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte, co
 	if preferred != (swim.ID{}) {
 		others = slices.Insert(others, 0, preferred)
 	}
-	asked := others[:min(len(others), count)]
+	var asked []swim.ID
+	for _, id := range named {
+		if i := slices.Index(others, id); i >= 0 && len(asked) < maxNamedRelays {
+			asked = append(asked, id)
+			others = slices.Delete(others, i, i+1)
+		}
+	}
+	asked = append(asked, others[:min(len(others), count)]...)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan swim.ID, len(asked))
@@ -46,7 +57,7 @@ func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte, co
 	if isFound {
 		c.foundRelay.Store(&via)
 	}
-	return via, isFound
+	return via
 }
 
 // relays returns the relay that the core prefers, and a random other one. Either may be zero.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/paths"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -46,8 +47,8 @@ func wantCallThrough(t *testing.T, c *Endpoint, relay int, within time.Duration)
 	assert.Must(t, err)
 	assert.Equal(t, "the answer", string(answer), "ba")
 	assert.AtMost(t, "the time", time.Since(began), within+roundTrip/10)
-	_, remembered := c.ways(callClass{to: member(1)})
-	assert.Equal(t, "the relay of the next call", remembered.via, member(relay))
+	_, remembered := c.waysOf(member(1), paths.Trial{Room: room})
+	assert.Equal(t, "the relay of the next call", remembered, member(relay))
 }
 
 func TestPreferredRelayThatAnswersIsTheOnlyOneAsked(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/pace"
+	"github.com/selkie-go/selkie/internal/node/paths"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -48,11 +49,14 @@ func reversed(b []byte) []byte {
 func (n *network) start(t *testing.T) *Endpoint {
 	n.random = rand.New(rand.NewPCG(1, 2))
 	t.Cleanup(func() { time.Sleep(time.Minute) })
+	began := time.Now()
+	clock := func() swim.Instant { return swim.Instant(time.Hour + time.Since(began)) }
 	for i := range n.couriers {
 		trips := pace.NewRoundTrips(roundTrip)
 		n.couriers[i] = New(Config{
 			RoundTrips: trips, Budget: pace.NewBudget(trips),
-			Room: room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
+			Paths: paths.NewTable(paths.Config{Clock: clock, RoundTrip: roundTrip, HasSecondWay: true}),
+			Room:  room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
 			Relays:   func(swim.ID) (preferred, random swim.ID) { return swim.ID{}, member(2) },
 			Handle:   func(_ swim.ID, question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
 			Datagram: func(to swim.ID, body []byte) error { n.send(t, i, numberOf(to), body); return nil },
@@ -112,11 +116,12 @@ func TestCallTakesAnyWayThatWorks(t *testing.T) {
 					t.Errorf("%s: %d bytes are answered with %d: %v", name, size, len(answer), err)
 				}
 			}
-			time.Sleep(2 * detourTime * roundTrip)
+			time.Sleep(2 * time.Minute)
 			for _, c := range n.couriers {
 				c.Expire()
-				if len(c.detours)+len(c.pieces.served)+len(c.pieces.ours)+c.pieces.bytes != 0 {
-					t.Errorf("%s: left behind %v and %v", name, c.detours, c.pieces.served)
+				c.cfg.Paths.Expire()
+				if c.cfg.Paths.Len()+len(c.pieces.served)+len(c.pieces.ours)+c.pieces.bytes != 0 {
+					t.Errorf("%s: left behind %v and %v", name, c.cfg.Paths.Len(), c.pieces.served)
 				}
 			}
 		})
@@ -164,7 +169,7 @@ func TestSlowThirdMemberIsKeptWhileNoOtherWayWorks(t *testing.T) {
 		if _, err := c.Call(WhenStalled(t.Context(), func() { t.Error("the call has stalled") }), member(1), nil, 0); err != nil {
 			t.Fatal(err)
 		}
-		if ways, _ := c.ways(callClass{to: member(1)}); ways[0] != byRelay {
+		if ways, _ := c.waysOf(member(1), paths.Trial{Room: room}); ways[0] != paths.Detour {
 			t.Errorf("the ways are %v", ways)
 		}
 	})
@@ -218,7 +223,8 @@ func FuzzDatagrams(f *testing.F) {
 		trips := pace.NewRoundTrips(roundTrip)
 		c := New(Config{
 			RoundTrips: trips, Budget: pace.NewBudget(trips),
-			Room: room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
+			Paths: paths.NewTable(paths.Config{Clock: func() swim.Instant { return 1 }, RoundTrip: roundTrip}),
+			Room:  room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
 			Handle: func(swim.ID, []byte) ([]byte, error) { return make([]byte, 5000), nil },
 			Greet:  func(context.Context, swim.ID) error { return errSilent },
 		})

@@ -1,0 +1,159 @@
+package paths
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/swim"
+)
+
+const (
+	pause = 50 * time.Millisecond
+	room  = 1400
+)
+
+func member(t *testing.T, host byte, generation uint64) swim.ID {
+	t.Helper()
+	id, err := swim.NewID(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, host}), 7946), generation)
+	assert.Must(t, err)
+	return id
+}
+
+// A network answers the probes of a path at once, or not at all.
+type network struct {
+	largestDatagram int // It is 0 if no datagram passes.
+	hasStreams      bool
+	relay           swim.ID
+	isFull          bool // Replies are late.
+}
+
+// A driver has a path whose line begins a call every few milliseconds.
+type driver struct {
+	Path
+	now      swim.Instant
+	searches int
+}
+
+func newDriver(t *testing.T) *driver {
+	t.Helper()
+	d := &driver{Path: New(member(t, 1, 1), true), now: swim.Instant(time.Second)}
+	d.SetPause(pause)
+	return d
+}
+
+// run makes calls of some size for a while.
+func (d *driver) run(n network, size int, lasts time.Duration) {
+	for end := d.now.Add(lasts); d.now < end; d.now = d.now.Add(5 * time.Millisecond) {
+		d.NoteUse(d.now)
+		d.NoteCall(d.now)
+		d.call(n, size)
+		if d.now >= d.Due() {
+			d.follow(n, d.Next(d.now, true))
+		}
+	}
+}
+
+func (d *driver) call(n network, size int) {
+	switch way := d.Way(size <= d.Room(room)); {
+	case way == Datagram && size <= n.largestDatagram:
+		d.NoteDatagram(size, d.now)
+	case way == Datagram:
+		d.NoteSilence(d.now)
+		d.NoteLoss(size, d.now)
+	case way == Stream && n.hasStreams:
+		d.NoteStream(d.now)
+	case way == Stream:
+		d.NoteSilence(d.now)
+		d.NoteStuck(Stuck, d.now)
+	}
+}
+
+func (d *driver) follow(n network, step Step) {
+	if step.PaddedProbe > 0 && step.PaddedProbe <= n.largestDatagram {
+		d.NotePaddedReply(step.PaddedProbe, d.now)
+	}
+	if step.Probe && n.largestDatagram > 0 {
+		d.NoteProbeReply(n.isFull, d.now)
+	}
+	if step.StreamProbe {
+		d.NoteStreamProbe(n.hasStreams, d.now)
+	}
+	if step.Search != (Search{}) {
+		d.searches++
+		d.NoteSearch(step.Search, n.relay, d.now)
+	}
+}
+
+func TestAPathFindsAWayAndReturnsToTheUsualOne(t *testing.T) {
+	relay := member(t, 2, 1)
+	healthy := network{largestDatagram: room, hasStreams: true, relay: relay}
+	for name, test := range map[string]struct {
+		network      network
+		size         int
+		during, then Way
+	}{
+		"UDP is blocked":              {network{hasStreams: true, relay: relay}, 100, Stream, Datagram},
+		"TCP is blocked":              {network{largestDatagram: room, relay: relay}, 5000, Detour, Stream},
+		"both are blocked":            {network{relay: relay}, 100, Detour, Datagram},
+		"large datagrams are dropped": {network{largestDatagram: 1200, hasStreams: true}, 1300, Stream, Datagram},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDriver(t)
+			d.run(test.network, test.size, time.Second)
+			assert.Equal(t, "the way", d.Way(test.size <= d.Room(room)), test.during)
+			d.run(healthy, test.size, 2*time.Second)
+			assert.Equal(t, "the way afterwards", d.Way(test.size <= d.Room(room)), test.then)
+			assert.Equal(t, "the state afterwards", d.State(), Direct)
+		})
+	}
+}
+
+func TestAFullLinkSetsNoLimitOnTheSize(t *testing.T) {
+	d := newDriver(t)
+	d.run(network{largestDatagram: 600, hasStreams: true, isFull: true}, 1300, 10*time.Second)
+	assert.Equal(t, "the room", d.Room(room), room)
+}
+
+func TestADeadMemberCausesFewSearches(t *testing.T) {
+	d := newDriver(t)
+	d.run(network{}, 100, time.Minute)
+	assert.Equal(t, "the state", d.State(), Probing)
+	if d.searches < 10 || d.searches > 25 {
+		t.Errorf("there were %d searches in a minute", d.searches)
+	}
+}
+
+func TestAResetLeavesNothingToTheNextProcess(t *testing.T) {
+	d := newDriver(t)
+	d.run(network{largestDatagram: 1200, relay: member(t, 2, 1)}, 1300, 5*time.Second)
+	d.run(network{relay: member(t, 2, 1)}, 100, 5*time.Second)
+	next := member(t, 1, 2)
+	d.Reset(next)
+	assert.Equal(t, "the path", d.Path, New(next, true))
+}
+
+func TestCallsWithAndWithoutProbesLearnFromEachOther(t *testing.T) {
+	to, relay := member(t, 1, 1), member(t, 2, 1)
+	now := swim.Instant(time.Second)
+	table := NewTable(Config{Clock: func() swim.Instant { return now }, RoundTrip: time.Second / 2, HasSecondWay: true})
+	small := Trial{Size: 100, Room: room}
+
+	table.NoteAnswer(to, small, Detour, relay, true)
+	held := table.Hold(to)
+	assert.Equal(t, "the state for a line", held.State(), Through)
+	way, _ := table.FirstWay(member(t, 1, 2), small)
+	assert.Equal(t, "the way to the next process", way, Datagram)
+
+	held.NoteProbeReply(false, now)
+	way, _ = table.FirstWay(to, small)
+	assert.Equal(t, "the way after the line's probe", way, Datagram)
+
+	now = now.Add(time.Hour)
+	table.Expire()
+	assert.Equal(t, "the paths while one is held", table.Len(), 1)
+	table.Release(held)
+	table.Expire()
+	assert.Equal(t, "the paths in the end", table.Len(), 0)
+}

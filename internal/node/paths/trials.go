@@ -1,0 +1,77 @@
+package paths
+
+import (
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file serves callers that send no probes, and try the ways of each call in turn.
+
+// A Trial describes such a call.
+type Trial struct {
+	Size int // The larger of the question and its answer has this many bytes.
+	Room int // The transport's datagrams have this many. A larger call takes several.
+}
+
+func (t Trial) isLarge() bool { return t.Size > t.Room }
+
+// UsualWay returns the way for the call while all ways work.
+func (t Trial) UsualWay() Way {
+	if t.isLarge() {
+		return Stream
+	}
+	return Datagram
+}
+
+// firstWay returns the way to try first. What nobody has tested for memory does not count, so the
+// usual way is tried again then.
+func (p *Path) firstWay(t Trial, memory time.Duration, now swim.Instant) Way {
+	if p.tested == 0 || now.Sub(p.tested) > memory {
+		return t.UsualWay()
+	}
+	fits := min(t.Size, t.Room) <= p.Room(t.Room)
+	if t.isLarge() && p.state != Through && p.streams.areBlocked && fits && p.usual == Direct {
+		return Datagram // Pieces cost a third member nothing.
+	}
+	return p.Way(fits && !t.isLarge())
+}
+
+// noteAnswer notes the way on which a call was answered. hasMoved says that another was tried first.
+func (p *Path) noteAnswer(t Trial, way Way, via swim.ID, hasMoved bool, now swim.Instant) {
+	switch way {
+	case Datagram:
+		p.NoteDatagram(min(t.Size, t.Room), now)
+	case Stream:
+		p.NoteStream(now)
+	case Detour:
+		p.relays.via = via
+	}
+	if hasMoved && way != t.UsualWay() {
+		p.avoidOtherWays(t, way, now)
+	}
+}
+
+// avoidOtherWays notes what the failures before an answer have shown.
+func (p *Path) avoidOtherWays(t Trial, way Way, now swim.Instant) {
+	p.tested = now
+	switch {
+	case t.isLarge():
+		p.streams.areBlocked = true
+		if way == Detour {
+			p.avoidSize(t.Room)
+		}
+	case way == Detour:
+		p.state = Through
+	case t.Size > safeSize:
+		p.avoidSize(t.Size)
+	default:
+		p.usual = ByStream
+		p.endSilence(now)
+	}
+}
+
+func (p *Path) avoidSize(size int) {
+	p.sizes.lost = p.Room(size-1) + 1
+	p.sizes.suspect = p.sizes.lost
+}
