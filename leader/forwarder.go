@@ -15,9 +15,9 @@ import (
 // it forwards notices.
 const maxForwarded = 256
 
-// A forwarder serves the members that cannot reach Raft's leader. It passes their requests on in
-// another topic, so none is forwarded twice. It repeats nothing, because a member that gets no
-// answer asks again.
+// A forwarder serves the members of release 0.12 that cannot reach Raft's leader. It passes their
+// requests on in another topic, so none is forwarded twice. It repeats nothing, because a member
+// that gets no answer asks again.
 type forwarder struct {
 	inbox, requests, notices *selkie.Topic
 	roster                   *roster.Roster
