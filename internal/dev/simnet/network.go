@@ -28,6 +28,9 @@ type Conditions struct {
 	// DatagramLoss and SegmentLoss are the shares of UDP and TCP packets that are lost at random,
 	// from 0 to 1.
 	DatagramLoss, SegmentLoss float64
+	// LargestDatagram is how many bytes a datagram may carry, or 0 for any number. Larger ones
+	// vanish, as in a tunnel that passes no fragments. Connections are not affected.
+	LargestDatagram int
 	// Cut returns the protocols whose packets vanish on a path. A connection needs both directions.
 	// It may be nil.
 	Cut func(from, to netip.AddrPort) Protocols
@@ -145,6 +148,11 @@ func (n *Network) rejection(from, to *Host) error {
 // losesDatagram decides the fate of the next datagram on a path.
 func (n *Network) losesDatagram(from, to *Host) bool {
 	return n.isCut(from, to, UDP) || n.rejection(from, to) != nil || n.happens(n.conditions.DatagramLoss)
+}
+
+// isTooLarge reports whether all paths drop a datagram that carries so many bytes.
+func (n *Network) isTooLarge(size int) bool {
+	return n.conditions.LargestDatagram > 0 && size > n.conditions.LargestDatagram
 }
 
 // losesSegment decides the fate of the next segment on a path.

@@ -74,6 +74,28 @@ func TestDatagramsTakeTheLatencyOfTheirZonesAndKeepTheirOrder(t *testing.T) {
 	})
 }
 
+func TestOnlyDatagramsAboveTheLargestSizeVanish(t *testing.T) {
+	withPair(t, func(t *testing.T, n *Network, a, b *Socket) {
+		const largest = 1200
+		n.Change(func(c *Conditions) { c.LargestDatagram = largest })
+		assert.Must(t, a.WriteTo(make([]byte, largest+1), b.LocalAddr()))
+		assert.Must(t, a.WriteTo(make([]byte, largest), b.LocalAddr()))
+		size, _, err := b.ReadFrom(make([]byte, 2*largest))
+		assert.Must(t, err)
+		assert.Equal(t, "size of the first datagram that arrives", size, largest)
+		assert.Equal(t, "packets that were sent", a.Host().Sent().Packets, 2)
+
+		dialled, accepted := connect(t, a, b)
+		assert.Equal(t, "time of a transfer", transfer(t, dialled, accepted, firstWindow), roundTrip/2)
+
+		assert.Must(t, b.Close())
+		for size, want := range map[int]bool{largest: true, largest + 1: false} {
+			isRefused := a.Refused(t.Context(), make([]byte, size), b.LocalAddr())
+			assert.Equal(t, "a closed port refuses the datagram", isRefused, want)
+		}
+	})
+}
+
 func TestConnectionsOpenInARoundTripAndStartSlowly(t *testing.T) {
 	for size, windows := range map[int]time.Duration{firstWindow: 1, 3 * firstWindow: 2, 500_000: 6} {
 		withPair(t, func(t *testing.T, _ *Network, a, b *Socket) {

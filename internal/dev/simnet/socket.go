@@ -98,7 +98,7 @@ func (s *Socket) WriteTo(b []byte, to netip.AddrPort) error {
 func (h *Host) deliver(to *Host, b []byte) {
 	h.network.tracer.add(datagramPacket, h, to, b)
 	delay, arrives := h.sendDatagram(to, len(b))
-	if !arrives {
+	if !arrives || h.network.isTooLarge(len(b)) {
 		return
 	}
 	d := datagram{h.addr, bytes.Clone(b)}
@@ -140,7 +140,7 @@ func (s *Socket) Refused(ctx context.Context, b []byte, at netip.AddrPort) bool 
 		from.deliver(to, b)
 		roundTrip = from.queueDelay() + 2*n.latency(from, to)
 		isRefused = errors.Is(n.rejection(from, to), syscall.ECONNREFUSED) ||
-			to.socket == nil && !n.losesDatagram(from, to) && !n.losesDatagram(to, from)
+			to.socket == nil && !n.isTooLarge(len(b)) && !n.losesDatagram(from, to) && !n.losesDatagram(to, from)
 	})
 	return s.sleep(ctx, roundTrip) == nil && isRefused
 }
