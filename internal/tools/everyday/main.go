@@ -7,6 +7,7 @@
 //	go run ./internal/tools/everyday [-release REVISION] [-only REGEXP]
 //
 // With -only callers it measures just the rows of the HTTP client, which takes seconds.
+// So does -only hindered, for the requests beside a slow topic, a dead caller and the like.
 //
 // Both sides run the tests in the directory probe, in virtual time, so the figures do not depend on
 // the machine. Uncommitted changes count. The command needs git, tar and the history of the
@@ -45,7 +46,7 @@ var copied = []string{
 }
 
 // probeTests selects the tests of the probe that print figures. Each condition is a subtest.
-const probeTests = "^Test(EverydayConditions|OrdinaryCallers)$"
+const probeTests = "^Test(EverydayConditions|HinderedRequests|OrdinaryCallers)$"
 
 func main() {
 	release := flag.String("release", "", "the git `revision` to compare with (default: the latest release)")
