@@ -95,6 +95,22 @@ var steps = []step{
 	{"settle", 30, 20, (*cluster).settle},
 }
 
+// extraSteps are drawn apart from the plan, and follow some of its steps. A new one therefore
+// changes no plan, and the seeds that .ci/sim replays keep their steps.
+var extraSteps = []step{
+	{name: "drop large datagrams", do: (*cluster).dropLargeDatagrams},
+	{name: "slow topic", do: (*cluster).slowTopic},
+	{name: "call burst", do: (*cluster).callBurst},
+	{name: "dying caller", do: (*cluster).dyingCaller},
+}
+
+const (
+	// An extra step follows one in extraRarity steps of the plan.
+	extraRarity = 30
+	// The number of an extra step exceeds that of the step before it by extraOffset.
+	extraOffset = 100
+)
+
 func TestNodesKeepTheirPromises(t *testing.T) {
 	skipped, err := regexp.Compile(*without)
 	if err != nil {
@@ -142,33 +158,41 @@ func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 	if c.isSlow() {
 		count = 6
 	}
+	take := func(number int, s step, stream uint64) {
+		// What one step draws depends on the nodes, and must not change the later steps.
+		c.rand = rand.New(rand.NewPCG(seed, stream))
+		if skipped.MatchString(s.name) && s.name != *with {
+			return
+		}
+		if !replay.Take(t, number, s.name) {
+			return
+		}
+		c.note("", "-- %s", s.name)
+		s.do(c)
+		c.wait(pick(c.rand, 0, 0, 0, 5*time.Millisecond, 100*time.Millisecond, 1100*time.Millisecond, 4*c.period))
+	}
+	extras := rand.New(rand.NewPCG(seed, 1))
 	for i := range count {
 		s := drawStep(plan, c.isSlow())
 		if i == 0 && *with != "" && !c.isSlow() {
 			s = stepNamed(t, *with)
 		}
-		// What one step draws depends on the nodes, and must not change the later steps.
-		c.rand = rand.New(rand.NewPCG(seed, plan.Uint64()))
-		if skipped.MatchString(s.name) && s.name != *with {
-			continue
+		take(i, s, plan.Uint64())
+		if extras.IntN(extraRarity) == 0 && !c.isSlow() {
+			take(i+extraOffset, pick(extras, extraSteps...), extras.Uint64())
 		}
-		if !replay.Take(t, i, s.name) {
-			continue
-		}
-		c.note("", "-- %s", s.name)
-		s.do(c)
-		c.wait(pick(c.rand, 0, 0, 0, 5*time.Millisecond, 100*time.Millisecond, 1100*time.Millisecond, 4*c.period))
 	}
 	c.rand = rand.New(rand.NewPCG(seed, plan.Uint64()))
 	c.settle()
 }
 
 func stepNamed(t *testing.T, name string) step {
-	i := slices.IndexFunc(steps, func(s step) bool { return s.name == name })
+	all := slices.Concat(steps, extraSteps)
+	i := slices.IndexFunc(all, func(s step) bool { return s.name == name })
 	if i < 0 {
 		t.Fatalf("there is no step %q", name)
 	}
-	return steps[i]
+	return all[i]
 }
 
 func drawStep(r *rand.Rand, isSlow bool) (drawn step) {

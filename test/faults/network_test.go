@@ -39,6 +39,7 @@ func (n *network) cut(from, to netip.AddrPort, p simnet.Protocols) {
 func (n *network) heal() {
 	n.Change(func(c *simnet.Conditions) {
 		c.DatagramLoss, c.SegmentLoss = 0, 0
+		c.LargestDatagram = 0
 		clear(n.cuts)
 	})
 }
