@@ -25,7 +25,7 @@ var hindrances = []hindrance{
 	{"1,000 of 1.2 kB on a path that drops large datagrams", (*cluster).withoutLargeDatagrams},
 	{"2,000 at once beside a slow topic", (*cluster).besideSlowTopic},
 	{"6,000 at once to a slow receiver", (*cluster).toSlowReceiver},
-	{"50 after a caller has died", (*cluster).afterCallerDied},
+	{"50 for 500 kB after a caller has died", (*cluster).afterCallerDied},
 }
 
 func (c *cluster) withoutLargeDatagrams() int {
@@ -53,10 +53,9 @@ func (c *cluster) toSlowReceiver() (failed int) {
 	return failed + c.ask(0, "jobs", load{count: 6000, timeout: time.Minute})
 }
 
-// afterCallerDied closes a member while 100 MB of answers are prepared for it.
+// afterCallerDied turns a machine off while 100 MB of answers are prepared for it.
 func (c *cluster) afterCallerDied() int {
 	const dying = 2
-	c.serve("status", 0)
 	export := make([]byte, 500_000)
 	messages := c.members[1].Topic("export").Receive(c.t.Context())
 	go func() {
@@ -68,8 +67,10 @@ func (c *cluster) afterCallerDied() int {
 	defer exports.Wait()
 	exports.Go(func() { c.ask(dying, "export", load{count: 200, timeout: time.Minute}) })
 	sleep(100 * ms)
+	c.paths.Host(addrOf(dying)).PowerOff()
 	assert.Must(c.t, c.members[dying].Close())
-	return c.ask(0, "status", load{count: 50, pause: 100 * ms, timeout: 4 * time.Second})
+	sleep(7 * time.Second) // It is down by now.
+	return c.ask(0, "export", load{count: 50, pause: 100 * ms, timeout: 2 * time.Second})
 }
 
 // serve makes member 1 answer the requests of a topic, one at a time.
