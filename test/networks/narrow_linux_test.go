@@ -67,7 +67,7 @@ func TestRequestsThroughANarrowLinkAllArrive(t *testing.T) {
 	}
 	loads, queues := []requestLoad{{4, 1, 50_000}}, []string{"400ms"}
 	if long.Enabled() {
-		loads, queues = []requestLoad{{4, 5, 50_000}, {20, 1, 50_000}, {8, 100, 1000}, {64, 12, 1000}}, []string{"50ms", "400ms", "2s"}
+		loads, queues = []requestLoad{{4, 5, 50_000}, {8, 1, 50_000}, {20, 1, 50_000}, {8, 100, 1000}, {64, 12, 1000}}, []string{"50ms", "400ms", "2s"}
 	}
 	for _, load := range loads {
 		for _, queue := range queues {
