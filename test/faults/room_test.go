@@ -41,10 +41,14 @@ func (c *cluster) slowTopic() {
 		c.callWithin(8*time.Second, r)
 	}
 	sleep(2 * time.Second)
+	timeout := 2 * time.Second
+	if c.network.latency > time.Millisecond { // Lost copies are repeated only a few in a round trip.
+		timeout = 20 * time.Second
+	}
 	var all []*request
 	for range 2000 {
 		r := &request{from: from, to: to, topic: fast, size: 10, answerSize: 10, work: time.Second / 1e4}
-		all = append(all, c.callWithin(2*time.Second+20*c.network.latency, r))
+		all = append(all, c.callWithin(timeout, r))
 	}
 	c.requireSuccesses(all, len(all))
 }
