@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/statefile"
 )
 
 // This file compares the seeds of a process with those of the former one (rule K2 of replication).
@@ -26,17 +27,18 @@ func (s Seeds) names() []string {
 	return list.Seeds
 }
 
-// areAllNew reports whether there are seeds, of which none is known to be a former seed or member.
-func (s Seeds) areAllNew(formerSeeds, formerMembers []string) bool {
+// areAllNew reports whether there are seeds besides the node itself, of which none is known to be a
+// seed of a saved state, or one of its members.
+func (s Seeds) areAllNew(saved *statefile.State, members []string) bool {
 	switch {
-	case formerSeeds == nil:
+	case saved.Seeds == nil:
 		return false
 	case s.HasSources:
-		return len(formerSeeds) == 0
+		return len(saved.Seeds) == 0
 	}
-	names := s.names()
+	names := slices.DeleteFunc(s.names(), func(name string) bool { return name == saved.Addr.String() })
 	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool {
-		return slices.Contains(formerSeeds, name) || slices.Contains(formerMembers, name)
+		return slices.Contains(saved.Seeds, name) || slices.Contains(members, name)
 	})
 }
 
