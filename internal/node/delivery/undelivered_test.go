@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/transport/tcp"
 )
 
 func (w *world) request(topic *selkie.Topic, to selkie.ID, size int, timeout time.Duration) error {
@@ -80,4 +81,17 @@ func TestACallFindsTheRelayThatItsTopicNames(t *testing.T) {
 			assert.Must(w.t, w.request(topic, w.nodes[2].Self().ID, 1, 800*time.Millisecond))
 		}
 	})
+}
+
+// The first copy waits in a connection while a third member brings the refusal of the second one.
+func TestARefusalAcrossACutDoesNotDenyACopyThatArrivesLater(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		ctx, cancel := context.WithTimeout(w.t.Context(), 20*time.Second)
+		defer cancel()
+		w.runWhole(load{rate: 5, lasts: time.Second, timeout: time.Second})
+		w.cut(both, between)
+		err := w.nodes[1].Topic("late").Send(ctx, w.nodes[2].Self().ID, []byte("job"))
+		assert.WantError(w.t, "Send", err, selkie.ErrNoTopic)
+		assert.Equal(w.t, "it is ErrNotDelivered", errors.Is(err, selkie.ErrNotDelivered), false)
+	}, nodetest.OverTCP(t, tcp.Config{}))
 }
