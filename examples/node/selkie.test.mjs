@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -205,4 +205,31 @@ test('the failures of one route hide none of another', () => {
     agent.tolerate(new Error('failed'), route);
   }
   assert.deepEqual(routes, ['register', 'maps/settings']);
+});
+
+test('the token reaches no proxy that the environment names', LIMIT, async (t) => {
+  /** @type {string[]} */
+  const receivers = [];
+  /** @param {string} name */
+  const listen = async (name) => {
+    const server = http.createServer((_, response) => {
+      receivers.push(name);
+      response.end('{}');
+    });
+    server.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    t.after(() => server.close().closeAllConnections());
+    const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
+    return `http://127.0.0.1:${port}`;
+  };
+  const directory = await mkdtemp(join(tmpdir(), 'selkie'));
+  t.after(() => rm(directory, { recursive: true, force: true }));
+  const tokenFile = join(directory, 'token');
+  await writeFile(tokenFile, 'secret\n');
+
+  // NODE_USE_ENV_PROXY=1 has the same effect when the process starts.
+  const restore = http.setGlobalProxyFromEnv({ HTTP_PROXY: await listen('proxy') });
+  t.after(restore);
+  await new Agent(await listen('agent'), { tokenFile }).call('GET', 'members');
+  assert.deepEqual(receivers, ['agent']);
 });
