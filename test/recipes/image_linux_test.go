@@ -84,7 +84,8 @@ func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
 	all := newMachines(t, hosts...)
 
 	// The comment at the top of the file says how to make the key.
-	keygen := exec.Command("sh", "-ec", `"$0" `+part(t, text, `^#\tgo run \.\./cmd/selkie (.*)`), all[0].outside("/usr/bin/selkie"))
+	command := strings.Replace(part(t, text, `^#\t(.* keygen .*)`), "go run ../cmd/selkie", `"$0"`, 1)
+	keygen := exec.Command("sh", "-ec", command, all[0].outside("/usr/bin/selkie"))
 	keygen.Dir = t.TempDir()
 	if said, err := keygen.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
@@ -98,6 +99,7 @@ func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
 		}
 		for _, name := range service.Secrets { // they keep their owner and mode
 			source := filepath.Join(keygen.Dir, file.Secrets[name].File)
+			wantPrivateDirectory(t, keygen.Dir, source)
 			info, err := os.Stat(source)
 			assert.Must(t, err)
 			m.write("/run/secrets/"+name, mustRead(t, source), info.Mode())
@@ -117,5 +119,17 @@ func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
 	}
 	for _, agent := range agents {
 		agent.Stop()
+	}
+}
+
+// wantPrivateDirectory checks that a recipe has made a directory for a file, which no other user
+// can enter.
+func wantPrivateDirectory(t *testing.T, workDir, file string) {
+	t.Helper()
+	dir := filepath.Dir(file)
+	info, err := os.Stat(dir)
+	assert.Must(t, err)
+	if dir == workDir || info.Mode().Perm()&0o077 != 0 {
+		t.Errorf("other users can read %s", file)
 	}
 }
