@@ -22,6 +22,15 @@ func (b *belonging) noteMove(common ...string) {
 
 func (b *belonging) mayHaveMoved() bool { return !b.beforeMove.IsMissing() && !b.identity.WasShared() }
 
+// ConfirmMove notes that another copy has none of our writes. A later process then takes no move
+// back, because a former member may have been given to that cluster by then.
+func (s *Store) ConfirmMove(now time.Time) {
+	if b := &s.belonging; b.mayHaveMoved() && !b.hasMetStranger {
+		b.hasMetStranger = true
+		s.SaveHistory(now)
+	}
+}
+
 // MayHaveMoved reports whether [Store.UndoMove] can still have an effect.
 func (s *Store) MayHaveMoved() bool { return s.belonging.mayHaveMoved() }
 

@@ -68,6 +68,8 @@ func (m *Maps) compareOnce(id swim.ID, theirs replica.Identity) <-chan struct{} 
 		isCommon, err := m.cfg.HasCommonWrite(ctx, id, theirs)
 		if isCommon {
 			m.undoMove(theirs)
+		} else if err == nil {
+			m.With(func(s *replica.Store) { s.ConfirmMove(m.cfg.Now()) })
 		}
 		close(done)
 		if err != nil && sleep(ctx, reviewPeriods*m.cfg.Period, nil) == nil {
