@@ -79,10 +79,13 @@ type Step struct {
 	HasMoved bool
 }
 
+// firstPause is the pause of a path whose driver has set none yet.
+const firstPause = MaxProbePause / 4
+
 // New returns the path to a process of which nothing is known yet.
 func New(member swim.ID, hasSecondWay bool) Path {
 	return Path{
-		member: member, hasSecondWay: hasSecondWay,
+		member: member, hasSecondWay: hasSecondWay, pause: firstPause,
 		probing: probing{due: Never, moveDue: Never}, sizes: sizes{due: Never},
 	}
 }

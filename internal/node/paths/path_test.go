@@ -157,3 +157,17 @@ func TestCallsWithAndWithoutProbesLearnFromEachOther(t *testing.T) {
 	table.Expire()
 	assert.Equal(t, "the paths in the end", table.Len(), 0)
 }
+
+// A call on a stream can outlast its member, and no new call then sets the pause.
+func TestAPathThatWasResetPausesBetweenItsProbes(t *testing.T) {
+	d := newDriver(t)
+	d.Reset(member(t, 1, 2))
+	d.NoteSilence(d.now)
+	for range 20 {
+		d.now = max(d.now, d.Due())
+		d.follow(network{}, d.Next(d.now, true))
+		if d.Due() <= d.now {
+			t.Fatal("the next step is due at once")
+		}
+	}
+}
