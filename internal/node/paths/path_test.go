@@ -171,3 +171,15 @@ func TestAPathThatWasResetPausesBetweenItsProbes(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowMemberGetsFewPaddedProbes(t *testing.T) {
+	d := newDriver(t)
+	padded := 0
+	for end := d.now.Add(time.Second); d.now < end; d.now = d.now.Add(time.Millisecond) {
+		d.NoteLoss(1000, d.now)
+		if d.now >= d.Due() && d.Next(d.now, true).PaddedProbe > 0 {
+			padded++
+		}
+	}
+	assert.Equal(t, "the padded probes in a second", padded, 1)
+}

@@ -98,13 +98,15 @@ func (p *Path) noteSmallProbePassed(now swim.Instant) {
 	}
 }
 
-// probeSize tests the suspect size. A member that is silent gets its probes anyway.
+// probeSize tests the suspect size. It rests if the member is silent, or has not answered the latest
+// test yet, because large probes would add to its queue.
 func (p *Path) probeSize(now swim.Instant) {
 	s := &p.sizes
 	if s.suspect == 0 {
 		return
 	}
-	if p.usual != Direct || p.probing.unanswered > 1 || p.isCongested(now) {
+	if s.isOpen || p.usual != Direct || p.probing.unanswered > 1 || p.isCongested(now) {
+		s.isOpen = false
 		s.due = now.Add(max(p.pause, sizePause))
 		return
 	}
