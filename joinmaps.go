@@ -41,7 +41,7 @@ func (n *Node) screenFor(call context.Context, choice mapsChoice) discovery.Scre
 	return func(ctx context.Context, at netip.AddrPort, member ID) error {
 		theirs, err := n.identityOfStranger(ctx, at, member)
 		switch {
-		case choice == compareIfUnrelated && (err != nil || !n.maps.replicated.Identity().IsUnrelated(theirs)):
+		case choice == compareIfUnrelated && (err != nil || n.maps.replicated.Identity().MayBeRelated(theirs)):
 			return nil // If they are unrelated after all, the maps stay apart.
 		case err != nil:
 			return cannotCompare(ctx, at, err)
@@ -159,20 +159,8 @@ func (n *Node) identityOfStranger(ctx context.Context, at netip.AddrPort, member
 }
 
 // findConflict returns an entry of ours for which the cluster of a member has another value, or
-// nil.
+// nil. It may return one beside an error.
 func (n *Node) findConflict(ctx context.Context, at netip.AddrPort, member ID, theirs replica.Identity) (*replica.Entry, error) {
-	search, err := n.compareMaps(ctx, at, member, theirs)
-	return search.Conflict(), err
-}
-
-// hasCommonWrite reports whether a member has one of our writes.
-func (n *Node) hasCommonWrite(ctx context.Context, member ID, theirs replica.Identity) (bool, error) {
-	search, err := n.compareMaps(ctx, member.Addr().AddrPort(), member, theirs)
-	return search.HasCommonWrite(), err
-}
-
-// compareMaps asks a member for its entries of our keys. It returns the search even after an error.
-func (n *Node) compareMaps(ctx context.Context, at netip.AddrPort, member ID, theirs replica.Identity) (*replica.ConflictSearch, error) {
 	var search *replica.ConflictSearch
 	n.maps.replicated.With(func(store *replica.Store) { search = store.NewConflictSearch(theirs) })
 	for question := search.Next(); question != nil; question = search.Next() {
@@ -181,10 +169,10 @@ func (n *Node) compareMaps(ctx context.Context, at netip.AddrPort, member ID, th
 			n.maps.replicated.With(func(*replica.Store) { err = search.Handle(answer) })
 		}
 		if err != nil {
-			return search, err
+			return search.Conflict(), err
 		}
 	}
-	return search, nil
+	return search.Conflict(), nil
 }
 
 // strangerTime is how long a member of another cluster has for one answer.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"hash/fnv"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/sketch"
@@ -137,4 +138,11 @@ func (e *Entry) String() string {
 		return fmt.Sprintf("%s/%s deleted at %x", e.Map, e.Key, e.Stamp.Time)
 	}
 	return fmt.Sprintf("%s/%s=%.40q at %x", e.Map, e.Key, e.Value, e.Stamp.Time)
+}
+
+// WriterAt returns the number that identifies the member at an address in the stamps of its entries.
+func WriterAt(address string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(address))
+	return h.Sum64()
 }

@@ -71,6 +71,7 @@ func (m *Maps) isStranger(id swim.ID) bool {
 // does not wait: it begins to ask them again, because they may have taken our maps meanwhile.
 func (m *Maps) Strangers(isActive func(swim.ID) bool) []swim.ID {
 	m.peers.prune(isActive)
+	m.comparisons.prune(isActive)
 	strangers := m.peers.unrelatedTo(m.Status().identity)
 	if len(strangers) > 0 && !m.peers.isReviewing.Swap(true) {
 		m.cluster.Go(func(ctx context.Context) {
@@ -95,11 +96,10 @@ func (m *Maps) review(ctx context.Context, strangers []swim.ID) {
 	}
 }
 
-// greetIfNeeded returns nil if writes may be sent to a member. It asks first if they would be
-// refused, or if the member may run release 0.12, which would take what it must not.
+// greetIfNeeded returns nil if writes may be sent to a member. It asks a stranger first, because the
+// writes would most likely be refused.
 func (m *Maps) greetIfNeeded(ctx context.Context, to swim.ID) error {
-	theirs, _ := m.peers.of(to) // The identity of a member that has never answered is missing.
-	if !m.Status().identity.IsUnrelated(theirs) {
+	if !m.isStranger(to) {
 		return nil
 	}
 	_, err := m.ask(ctx, to, m.greeting())

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/selkie-go/selkie/internal/input"
@@ -29,7 +30,7 @@ func (s Seeds) names() []string {
 
 // areAllNew reports whether there are seeds besides the node itself, of which none is known to be a
 // seed of a saved state, or one of its members.
-func (s Seeds) areAllNew(saved *statefile.State, members []string) bool {
+func (s Seeds) areAllNew(saved *statefile.State, members []netip.AddrPort) bool {
 	switch {
 	case saved.Seeds == nil:
 		return false
@@ -38,7 +39,8 @@ func (s Seeds) areAllNew(saved *statefile.State, members []string) bool {
 	}
 	names := slices.DeleteFunc(s.names(), func(name string) bool { return name == saved.Addr.String() })
 	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool {
-		return slices.Contains(saved.Seeds, name) || slices.Contains(members, name)
+		isMember := slices.ContainsFunc(members, func(at netip.AddrPort) bool { return at.String() == name })
+		return isMember || slices.Contains(saved.Seeds, name)
 	})
 }
 

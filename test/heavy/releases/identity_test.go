@@ -102,6 +102,21 @@ func TestLastMemberKeepsItsEntriesThroughARollback(t *testing.T) {
 	})
 }
 
+func TestMemberIsRolledBackWhileItsOnlyKeyIsOverwritten(t *testing.T) {
+	t.Parallel()
+	withEachKindOfDirectory(t, "one key", func(_ *testing.T, s site) {
+		agents := s.addMachines(2)
+		s.startTogether(Current, agents...)
+		want := entries{}
+		want.set(agents[0], "k", "old")
+		want.await(agents...)
+		agents[1].Stop()
+		want.set(agents[0], "k", "new")
+		agents[1].Start(Latest)
+		s.wantOneCluster(want)
+	})
+}
+
 func TestOlderNewcomerJoinsALoneAgent(t *testing.T) {
 	t.Parallel()
 	for name, join := range map[string]func(newcomer, lone *Agent){
@@ -218,6 +233,66 @@ func TestOlderTrialOverwritesNothingInANewCluster(t *testing.T) {
 		tr.machine.Stop()
 		tr.move(t)
 		tr.merge(t, s)
+	})
+}
+
+// An experiment of two moves into a cluster of release 0.12, and its second member follows.
+func TestExperimentOfTwoOverwritesNothingInAnOlderCluster(t *testing.T) {
+	t.Parallel()
+	for _, v := range []*Version{Latest, Current} {
+		withEachKindOfDirectory(t, v.Name, func(t *testing.T, s site) {
+			tr := trial{cluster: s.addMachines(2), ofCluster: entries{}, ofMachine: entries{}}
+			s.startTogether(Latest, tr.cluster...)
+			tr.ofCluster.set(tr.cluster[0], "common", "production")
+			tr.ofCluster.await(tr.cluster...)
+
+			experiment := s.addMachines(2)
+			for _, a := range experiment {
+				a.setSeeds(experiment[0])
+				a.Start(v)
+				a.awaitReady()
+			}
+			tr.ofMachine.set(experiment[0], "common", "trial")
+			tr.ofMachine.await(experiment...)
+			for _, a := range slices.Backward(experiment) {
+				a.Stop()
+			}
+			tr.machine = experiment[0]
+			tr.machine.setSeeds(tr.cluster...)
+			for _, a := range experiment {
+				a.Start(Current)
+				a.awaitUnrelated(true)
+			}
+			time.Sleep(3 * time.Second) // No event shows that nothing has passed.
+			for _, a := range tr.cluster {
+				assert.Must(t, tr.ofCluster.check(a))
+			}
+		})
+	}
+}
+
+// Only the writer of the later value shows that the upgraded member is back in its cluster.
+func TestUpgradedMemberWithNewSeedsKnowsItsClusterAlthoughAllWasOverwritten(t *testing.T) {
+	t.Parallel()
+	withEachKindOfDirectory(t, "one key", func(_ *testing.T, s site) {
+		agents := s.addMachines(2)
+		s.startTogether(Latest, agents...)
+		want := entries{}
+		want.set(agents[1], "k", "old")
+		want.await(agents...)
+		agents[1].Stop()
+
+		newcomer := s.addMachines(1)[0]
+		newcomer.setSeeds(agents[0])
+		newcomer.Start(Latest)
+		want.set(agents[0], "k", "new")
+		want.await(newcomer)
+		agents[0].Stop()
+
+		agents[1].setSeeds(newcomer)
+		agents[1].Start(Current)
+		want.await(agents[1])
+		agents[1].awaitUnrelated(false)
 	})
 }
 
