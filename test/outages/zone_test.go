@@ -56,12 +56,16 @@ func TestSurvivorsOfADeadZoneSoonOwnAllKeys(t *testing.T) {
 		dead, size, seeds int
 		most              time.Duration
 	}{
+		{1, 2, 15, 6500 * time.Millisecond},
 		{3, 6, 7, 12 * time.Second},
 		{5, 10, 7, 11 * time.Second},
 		{15, 30, 3, 13500 * time.Millisecond},
 		{4, 6, 7, 20 * time.Second},
 		{7, 10, 7, 20 * time.Second},
 		{20, 30, 3, 20 * time.Second},
+		{2, 3, 7, 33 * time.Second},
+		{3, 4, 7, 46 * time.Second},
+		{9, 10, 7, 125 * time.Second},
 	} {
 		t.Run(fmt.Sprint(c.dead, " of ", c.size), func(t *testing.T) {
 			var times []time.Duration
@@ -98,7 +102,7 @@ func TestMinorityThatReturnsSoonOwnsAllKeys(t *testing.T) {
 
 func TestCutOfFourSecondsBetweenHalvesCausesNoVerdict(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{4, 6, 10} {
+	for _, size := range []int{2, 4, 6, 10} {
 		layout{size: size, hasNoServices: true, isYoung: true}.eachSeed(t, func(s *site) {
 			left, right := s.drawServers(size / 2)
 			all := slices.Concat(left, right)
