@@ -112,7 +112,8 @@ handler receives the event as JSON on standard input, and these environment vari
 A handler runs for one event at a time, for at most 30 seconds. If it falls behind, events
 about members that come or go are delivered first, and the oldest events are dropped.
 A snapshot event lists all members. It comes once the agent has joined, and again after
-dropped events. The handler's output is logged at the debug level.
+dropped events. If the handler fails for a snapshot or an event about a member, it is
+retried for ten minutes. Its output is logged at the debug level.
 
 --on-query runs a shell command that answers 'selkie query'. It receives the query on
 standard input, and the sender in SELKIE_MEMBER and SELKIE_NAME. Its output, at most

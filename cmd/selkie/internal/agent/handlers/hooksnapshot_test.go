@@ -26,9 +26,10 @@ func slowHook(t *testing.T, value string) (h *hook, finish func() []string) {
 	var kinds []string
 	var running sync.WaitGroup
 	running.Go(func() {
-		h.deliver(t.Context(), func(_ context.Context, e server.Event) {
+		h.deliver(t.Context(), func(_ context.Context, e server.Event) runResult {
 			kinds = append(kinds, e.Kind)
 			time.Sleep(time.Second)
+			return runSucceeded
 		})
 	})
 	synctest.Wait()
