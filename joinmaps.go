@@ -64,6 +64,8 @@ func (n *Node) relateToSeed(ctx context.Context, seed ID, choice mapsChoice) err
 	defer cancel()
 	theirs, err := maps.IdentityOf(asking, seed)
 	ours := maps.Identity()
+	// Members without directories are known only as seeds, and know their cluster only by those.
+	isKnownAsSeed := ours.IsOfDisklessCluster() || (theirs.IsOfDisklessCluster() && ours.MayBeRelated(theirs))
 	switch {
 	case err != nil && (choice == mergeMaps || choice == takeMaps):
 		return &insight.ConflictError{Advice: keptAdvice, Reason: fmt.Sprintf("%v does not say whose maps it has: %v", at, err)}
@@ -71,7 +73,7 @@ func (n *Node) relateToSeed(ctx context.Context, seed ID, choice mapsChoice) err
 		return nil //nolint:nilerr // The node has joined, and reports unrelated maps as a problem.
 	case choice == takeMaps:
 		return n.takeMapsOf(ctx, theirs)
-	case choice == mergeMaps, choice == compareIfUnrelated && !ours.HasID():
+	case choice == mergeMaps, choice == compareIfUnrelated && isKnownAsSeed:
 		maps.Unite(theirs)
 		return nil
 	}

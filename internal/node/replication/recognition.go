@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -12,8 +13,8 @@ import (
 // This file looks for a fact which shows that a member is of our cluster, although its copy shares
 // no ID with ours (rule K2).
 
-// comparisons has the comparisons that are under way, and those that have found another cluster.
-// The zero value is ready for concurrent use.
+// comparisons has the comparisons that are under way or recent. The zero value is ready for
+// concurrent use.
 type comparisons struct {
 	mu sync.Mutex
 	of map[swim.ID]*comparison
@@ -23,17 +24,6 @@ type comparison struct {
 	theirs replica.Identity
 	done   chan struct{}
 	err    error // It is set before done is closed.
-}
-
-// prune forgets the members that are not active.
-func (c *comparisons) prune(isActive func(swim.ID) bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for id := range c.of {
-		if !isActive(id) {
-			delete(c.of, id)
-		}
-	}
 }
 
 func (c *comparisons) forget(id swim.ID, one *comparison) {
@@ -83,12 +73,14 @@ func (m *Maps) isFamiliar(id swim.ID, theirs replica.Identity, relation replica.
 		return wasMember && m.cfg.IsSeed(id)
 	}
 	// Members without directories are known only as seeds, and know their cluster only by those.
-	lacksDirectory := !m.Status().identity.HasID() || (!theirs.IsMissing() && !theirs.HasID())
+	lacksDirectory := m.Status().identity.IsOfDisklessCluster() || theirs.IsOfDisklessCluster()
 	return wasMember || (lacksDirectory && m.cfg.IsSeed(id))
 }
 
-// compareOnce returns the comparison with a member, and begins it if there is none. One that fails
-// is forgotten after a pause.
+// comparisonPeriods is for how long the result of a comparison counts. Later writes may show a fact.
+const comparisonPeriods = 30
+
+// compareOnce returns the comparison with a member, and begins it if there is none.
 func (m *Maps) compareOnce(id swim.ID, theirs replica.Identity) *comparison {
 	all := &m.comparisons
 	all.mu.Lock()
@@ -102,12 +94,15 @@ func (m *Maps) compareOnce(id swim.ID, theirs replica.Identity) *comparison {
 	c := &comparison{theirs: theirs, done: make(chan struct{})}
 	all.of[id] = c
 	m.cluster.Go(func(ctx context.Context) {
+		began := time.Now()
 		c.err = m.compareEntries(ctx, id, theirs)
 		close(c.done)
-		if c.err != nil {
-			_ = sleep(ctx, m.cfg.Period, nil) // It is forgotten either way.
-			all.forget(id, c)
+		pause := m.cfg.Period
+		if c.err == nil { // A long comparison is repeated more rarely.
+			pause = comparisonPeriods * max(pause, time.Since(began))
 		}
+		_ = sleep(ctx, pause, nil) // It is forgotten either way.
+		all.forget(id, c)
 	})
 	return c
 }
@@ -126,15 +121,16 @@ func (m *Maps) compareEntries(ctx context.Context, id swim.ID, theirs replica.Id
 			return err
 		}
 	}
-	isRival := search.Conflict() != nil && m.cfg.IsSeed(id)
+	isSeed := m.cfg.IsSeed(id)
 	m.With(func(s *replica.Store) {
-		if search.ShowsOneCluster() {
+		switch {
+		case search.ShowsOneCluster(isSeed):
 			s.Recognize(m.cfg.Now(), theirs)
-			return
-		}
-		s.ConfirmMove(m.cfg.Now())
-		if isRival {
-			s.NoteRival(m.cfg.Now())
+		case s.MayHaveMoved():
+			s.ConfirmMove(m.cfg.Now())
+			if search.Conflict() != nil && isSeed {
+				s.NoteRival(m.cfg.Now())
+			}
 		}
 	})
 	return nil

@@ -71,7 +71,6 @@ func (m *Maps) isStranger(id swim.ID) bool {
 // does not wait: it begins to ask them again, because they may have taken our maps meanwhile.
 func (m *Maps) Strangers(isActive func(swim.ID) bool) []swim.ID {
 	m.peers.prune(isActive)
-	m.comparisons.prune(isActive)
 	strangers := m.peers.unrelatedTo(m.Status().identity)
 	if len(strangers) > 0 && !m.peers.isReviewing.Swap(true) {
 		m.cluster.Go(func(ctx context.Context) {
