@@ -16,7 +16,7 @@ import (
 )
 
 func TestResumeDoesNotSucceedIfTheMemberLeavesMeanwhile(t *testing.T) {
-	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
+	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", nodetest.AtNewAddress)
 	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:80"), Failure: "cold"}), "")
 	h := admin.New(node, admin.Options{Public: true, AllowChanges: true})
 	run := commandsFor(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

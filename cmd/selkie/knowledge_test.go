@@ -116,8 +116,8 @@ func TestAllSurfacesAgreeWhetherAMemberKnowsItsCluster(t *testing.T) {
 		isStrict     bool
 		ready, knows time.Duration
 	}{
-		"without seeds":                   {},
-		"as its only seed":                {seeds: []string{self}, ready: soon, knows: soon},
+		"without seeds":                   {knows: 5 * time.Second},
+		"as its only seed":                {seeds: []string{self}, ready: soon, knows: 5 * time.Second},
 		"with a running seed":             {seeds: []string{silent, running}, ready: soon, knows: soon},
 		"with a strict proof":             {seeds: []string{self, refusing}, isStrict: true, ready: soon, knows: soon},
 		"as a seed, if the others refuse": {seeds: []string{self, refusing}, ready: soon, knows: later},

@@ -24,7 +24,7 @@ import (
 // serverFor returns the admin endpoint of a node in a network of its own.
 func serverFor(t *testing.T, network *mem.Network, at string, cfg Config) (*httptest.Server, *Server) {
 	t.Helper()
-	s := New(nodetest.Start(t, network, at), cfg)
+	s := New(nodetest.Start(t, network, at, nodetest.AtNewAddress), cfg)
 	h := httptest.NewServer(s)
 	t.Cleanup(h.Close)
 	return h, s

@@ -235,6 +235,9 @@ func SealedCluster(t *testing.T, network *mem.Network, size int, configure ...fu
 
 func Seeds(at ...string) func(*selkie.Config) { return func(c *selkie.Config) { c.Seeds = at } }
 
+// AtNewAddress lets a node without seeds know its cluster at once, as one with a random port does.
+func AtNewAddress(c *selkie.Config) { c.Bind = ":0" }
+
 // A Stuck handler takes a line, and does not return until it is let go.
 type Stuck struct {
 	slog.Handler
@@ -311,6 +314,7 @@ func WithKeys(keys ...selkie.Key) func(*selkie.Config) {
 // WithNode runs a test with a node that is alone.
 func WithNode(t *testing.T, test func(*testing.T, *selkie.Node), configure ...func(*selkie.Config)) {
 	t.Helper()
+	configure = append([]func(*selkie.Config){AtNewAddress}, configure...)
 	synctest.Test(t, func(t *testing.T) { test(t, Start(t, mem.NewNetwork(), parttest.Addr(0), configure...)) })
 }
 
