@@ -142,3 +142,13 @@ func (s *Store) Drain(reason string) error { return s.announce(func(t *ownTags) 
 
 // Resume ends a drain, if there is one.
 func (s *Store) Resume() error { return s.announce((*ownTags).resume) }
+
+// NoteUseOfOwners announces that the program asks for the owners of keys.
+func (s *Store) NoteUseOfOwners() error {
+	return s.announce(func(t *ownTags) { t.usesOwners = true })
+}
+
+// YieldKeys sets whether the node announces the weight 0 while it has neither a weight nor a service.
+func (s *Store) YieldKeys(yields bool) error {
+	return s.announce(func(t *ownTags) { t.yieldsKeys = yields })
+}

@@ -29,6 +29,9 @@ type ownTags struct {
 
 	isDrained, wasDrained bool
 	reason                string // reason belongs to the latest drain, even after it has ended.
+
+	usesOwners bool // The program has asked for the owners of keys.
+	yieldsKeys bool // Without a weight or a service, the member wants no keys.
 }
 
 func (t ownTags) clone() ownTags {
@@ -134,9 +137,24 @@ func (t ownTags) published() map[string]string {
 	all := make(map[string]string, len(t.program)+len(t.offers))
 	maps.Copy(all, t.program)
 	maps.Copy(all, t.offers)
+	if t.usesOwners {
+		all[servicetag.UsesOwners] = ""
+	}
+	if _, hasWeight := all[weightTag]; t.yieldsKeys && !hasWeight && !hasService(all) {
+		all[weightTag] = "0"
+	}
 	if t.isDrained {
 		all[servicetag.Drained] = t.reason
 		all[weightTag] = "0"
 	}
 	return all
+}
+
+func hasService(tags map[string]string) bool {
+	for key := range tags {
+		if _, isService := servicetag.NameOf(key); isService {
+			return true
+		}
+	}
+	return false
 }
