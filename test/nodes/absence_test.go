@@ -202,6 +202,23 @@ func TestSuspendedMemberBringsNoMemberBack(t *testing.T) {
 	}
 }
 
+// The last packets before a sleep are read after it, and say nothing about who is alive then.
+func TestPacketsFromBeforeASleepBringNoMemberBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeekend(t, 0)
+		nodetest.OnLoop(t, w.away, func() {
+			time.Sleep(2 * time.Second) // Each member is probed at least once in this time.
+			nodetest.Cut(w.network, simnet.UDP|simnet.TCP, nodetest.Around(parttest.Addr(0)))
+			w.replaceGhosts()
+			time.Sleep(20 * time.Second)
+			w.network.Change(func(c *simnet.Conditions) { c.Cut = nil })
+			w.skew.Store(int64(7 * 24 * time.Hour))
+		})
+		w.wantAgreement(5 * time.Second)
+	})
+}
+
 func TestMemberThatDiedDuringAnAbsenceIsReportedDownAndNotServed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -289,6 +306,34 @@ func TestStepOfTheWallClockCausesNoEvents(t *testing.T) {
 		time.Sleep(time.Minute)
 		assert.Equal(t, "events", len(own.Events)+len(other.Events), 0)
 	})
+}
+
+// A step looks like a sleep, after which the first packets are not to be trusted. That must not
+// fail a probe, even in a pair, which has no relays.
+func TestStepOfTheWallClockCausesNoSuspicion(t *testing.T) {
+	t.Parallel()
+	for name, blocked := range map[string]simnet.Protocols{"with TCP": 0, "without TCP": simnet.TCP} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var skew atomic.Int64
+				network := nodetest.NewSimulatedLAN()
+				nodetest.Cut(network, blocked, nodetest.Around(parttest.Addr(0)))
+				now := func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
+				stepped, err := nodetest.StartWith(t, testhook.Hooks{Now: now}, selkie.Config{Transport: network.Host(hostAt(0)).Listen()})
+				assert.Must(t, err)
+				other := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)))
+				for range 20 {
+					time.Sleep(5*time.Second + 50*time.Millisecond) // Each step meets another phase of the probes.
+					skew.Add(int64(time.Hour))
+				}
+				time.Sleep(5 * time.Second)
+				for _, n := range []*selkie.Node{stepped, other} {
+					nodetest.WantStates(t, n, selkie.Alive, 2)
+					assert.Equal(t, "failed probes", n.Stats().Protocol.ProbesFailed, 0)
+				}
+			})
+		})
+	}
 }
 
 // The outage begins soon after the start, when the member has not exchanged packets with all others
