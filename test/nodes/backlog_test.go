@@ -250,12 +250,24 @@ func TestSlowMembersStillLimitAFloodOfBroadcasts(t *testing.T) {
 					began := time.Now()
 					assert.Must(t, c.nodes[0].Leave(t.Context()))
 					t.Logf("%d sent, at most %d pending, Leave takes %v", c.sent, pending, time.Since(began))
-					assert.AtMost(t, "pending", pending, 1024+256) // A late ping can add a batch.
+					assert.AtMost(t, "pending", pending, 1024)
 					time.Sleep(time.Second)
 					c.wantAll(1, size-1)
 				})
 			})
 		}
+	}
+}
+
+// One member gets the first copies and runs ahead, while the pings to the other wait behind them.
+func TestPingInOurOwnQueueGivesNoBacklog(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
+	for seed := range uint64(5) {
+		inChat(t, 3, seed, func(t *testing.T, c *chat) {
+			c.host(0).Limit(simnet.Resources{Rate: 300 << 10, Backlog: 200 * time.Millisecond})
+			assert.Equal(t, "pending", c.flood(6*time.Second), 1024)
+		})
 	}
 }
 
