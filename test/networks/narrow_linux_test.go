@@ -16,9 +16,6 @@ import (
 )
 
 // With SELKIE_LONG=1 and -v this prints the figures of docs/internals/experiments.md.
-//
-// TODO: On a busy machine, one run in twenty has a refuted suspicion. The value is not paced within
-// its stream, and takes this link almost as long as a probe may.
 func TestWriterOnANarrowLinkSendsOneCopyToEachMember(t *testing.T) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		t.Skip("a busy machine can fail it: run make real")
