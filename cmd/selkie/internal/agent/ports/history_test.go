@@ -18,6 +18,7 @@ type bench struct {
 	server      Server
 	answer      Answer
 	connections int
+	hasLocalnet bool
 	history     History
 }
 
@@ -31,6 +32,8 @@ func (b *bench) Connect(context.Context, netip.AddrPort) Answer {
 	return b.answer
 }
 
+func (b *bench) MayLeadToLoopback(netip.Addr) bool { return b.hasLocalnet }
+
 // look lets a second pass, and compares the fault. Each socket is an IP address, which "udp/" or
 // "v6only/" may precede.
 func (b *bench) look(sockets string, want Fault) {
@@ -40,7 +43,8 @@ func (b *bench) look(sockets string, want Fault) {
 	for text := range strings.FieldsSeq(sockets) {
 		text, isUDP := strings.CutPrefix(text, "udp/")
 		text, isV6Only := strings.CutPrefix(text, "v6only/")
-		table[80] = append(table[80], Socket{IP: netip.MustParseAddr(text), IsUDP: isUDP, IsV6Only: isV6Only})
+		port := b.server.Addr.Port()
+		table[port] = append(table[port], Socket{IP: netip.MustParseAddr(text), IsUDP: isUDP, IsV6Only: isV6Only})
 	}
 	b.history = b.history.Next(b.t.Context(), b.server, table, b)
 	assert.Equal(b.t, "the failure with the sockets "+sockets, b.history.Fault.Failure(), want.Failure())
@@ -69,6 +73,7 @@ func TestSocketsDecideAtTheFirstLook(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBench(t, c.announced)
+			b.server.HasCheck = true
 			b.look(c.sockets, c.want)
 			assert.Equal(t, "whether a connection is tried with "+c.sockets, b.connections > 0, c.want != None)
 		})
@@ -99,11 +104,12 @@ func TestCheckDecidesWhenItsServerHasDied(t *testing.T) {
 	})
 }
 
-func TestForwardedPortIsTriedOnceUntilItsListenersChange(t *testing.T) {
+func TestForwardedPortWithACheckIsTriedOnceUntilItsListenersChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, "10.0.0.1")
+		b.server.HasCheck = true
 		b.answer = Accepted
-		for range 5 {
+		for range 20 {
 			b.look("127.0.0.1", None)
 		}
 		b.look("", None)
@@ -121,6 +127,54 @@ func TestOnlyARefusalProvesAFault(t *testing.T) {
 		b.look("0.0.0.0", None)
 		for range 5 {
 			b.look("", None)
+		}
+	})
+}
+
+func TestForwardedServerWithoutACheckIsWithheldWhileItIsDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, "10.0.0.1")
+		for range 6 {
+			b.look("", None) // It may be forwarded only for other machines.
+		}
+		b.answer = Accepted
+		for range 18 {
+			b.look("", None)
+		}
+		assert.Equal(t, "test connections", b.connections, 4)
+		b.answer = Refused
+		b.look("", Stopped)
+		b.answer = Accepted
+		b.look("", None)
+	})
+}
+
+func TestUDPServerIsWithheldWhileItIsDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, "10.0.0.1")
+		b.look("udp/0.0.0.0", None)
+		b.look("", None)
+		b.look("", Stopped)
+		b.look("udp/0.0.0.0", None)
+	})
+}
+
+func TestServerOnLoopbackIsListedWhereCallersMayBeLedThere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, "10.0.0.1")
+		b.hasLocalnet = true
+		b.look("127.0.0.1", None)
+		b.look("", None)
+		b.look("", Stopped)
+	})
+}
+
+func TestLocalResolverIsNoServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, "10.0.0.1")
+		b.server.Addr = netip.MustParseAddrPort("10.0.0.1:53")
+		for range 10 {
+			b.look("127.0.0.53 udp/127.0.0.53", None)
 		}
 	})
 }

@@ -17,6 +17,9 @@ type System interface {
 	Sockets(wanted map[uint16]bool) (Table, error)
 	// Connect opens a TCP connection and closes it, if the address is one of this machine.
 	Connect(ctx context.Context, to netip.AddrPort) Answer
+	// MayLeadToLoopback reports whether the machine is set up to pass the callers of an address on
+	// to loopback. A test connection need not take that way.
+	MayLeadToLoopback(ip netip.Addr) bool
 }
 
 // An Answer is the result of a test connection.

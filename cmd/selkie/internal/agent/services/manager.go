@@ -19,8 +19,8 @@ type Config struct {
 	Self    netip.Addr        // Self is the IP address of this member.
 	DataDir string            // Drains are saved in this directory, unless it is empty.
 	Drains  map[string]string // Drains has the result of [ReadServiceDrains].
-	// StandbyDir has the file with the labels of the standbys, unless it is empty. The directory is
-	// created with that file.
+	// StandbyDir has the files with the labels of the standbys and with the listeners, unless it is
+	// empty. The directory is created with the first of them.
 	StandbyDir string
 	// RunCheck runs a health check once, on the goroutine of its instance.
 	RunCheck func(healthcheck.Check, context.Context) healthcheck.Result

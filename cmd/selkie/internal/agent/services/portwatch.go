@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/ports"
 	"github.com/selkie-go/selkie/internal/chans"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 const (
@@ -38,10 +40,11 @@ type portWatcher struct {
 	// histories has the instances of the latest look, so their limits are its limit.
 	histories map[instanceKey]ports.History
 	isBlind   bool // The latest query has failed.
+	file      *listenerFile
 }
 
 func newPortWatcher(a *announcer, checked func() map[instanceKey]bool, cfg Config) *portWatcher {
-	return &portWatcher{
+	w := &portWatcher{
 		announcer: a,
 		system:    cfg.Ports,
 		checked:   checked,
@@ -49,7 +52,14 @@ func newPortWatcher(a *announcer, checked func() map[instanceKey]bool, cfg Confi
 		log:       cfg.Log,
 		stop:      func() {},
 		histories: make(map[instanceKey]ports.History),
+		file:      openListenerFile(cfg.StandbyDir, cfg.Log),
 	}
+	for _, saved := range w.file.saved {
+		if s, ok := saved.Service(); ok {
+			w.inherit(keyOf(s), saved.HasListened)
+		}
+	}
+	return w
 }
 
 // start watches until close. self returns the member's IP address, which can change.
@@ -100,7 +110,20 @@ func (w *portWatcher) look(ctx context.Context, self netip.Addr) (mustRepeat boo
 	}
 	w.histories = next
 	w.announcer.setUnreachable(failures)
+	w.file.save(w.listeners())
 	return len(servers) > 0
+}
+
+// listeners returns the configured instances that have had a server. The others come and go with
+// the programs that name them.
+func (w *portWatcher) listeners() (all []Saved) {
+	for _, s := range w.announcer.servicesOf(configured) {
+		if w.histories[keyOf(s)].HasListened {
+			all = append(all, Saved{Name: s.Name, Addr: servicetag.Format(s.Addr, ""), HasListened: true})
+		}
+	}
+	slices.SortFunc(all, func(a, b Saved) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Addr, b.Addr)) })
+	return all
 }
 
 // servers returns the instances to watch.
@@ -154,7 +177,8 @@ func (w *portWatcher) logChange(name string, at netip.AddrPort, h ports.History)
 	case ports.None:
 		w.log.Info("service is no longer withheld for a closed port", "service", name, "addr", at.String())
 	case ports.Stopped:
-		w.log.Warn("service gets no calls, because its server no longer listens", "service", name, "addr", at.String())
+		w.log.Warn("service gets no calls, because its server no longer listens: "+
+			"start it, or set --forwarded-port if a firewall or a proxy now passes callers on", "service", name, "addr", at.String())
 	case ports.OnlyLoopback, ports.OtherAddress:
 		w.log.Warn("service gets no calls, because its server does not listen at the announced address: "+
 			"make it listen there, or set --forwarded-port if a firewall or a proxy passes callers on",
@@ -162,7 +186,7 @@ func (w *portWatcher) logChange(name string, at netip.AddrPort, h ports.History)
 	}
 }
 
-// hasListened reports whether an instance is known to use TCP at its port.
+// hasListened reports whether an instance is known to have had a server.
 func (w *portWatcher) hasListened(key instanceKey) bool {
 	w.looking.Lock()
 	defer w.looking.Unlock()
@@ -173,7 +197,7 @@ func (w *portWatcher) hasListened(key instanceKey) bool {
 func (w *portWatcher) inherit(key instanceKey, hasListened bool) {
 	w.looking.Lock()
 	defer w.looking.Unlock()
-	w.histories[key] = ports.History{HasListened: hasListened}
+	w.histories[key] = ports.History{HasListened: hasListened || w.histories[key].HasListened}
 }
 
 func (w *portWatcher) close() {

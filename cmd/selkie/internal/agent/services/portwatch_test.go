@@ -50,6 +50,8 @@ func (k *fakeKernel) Sockets(map[uint16]bool) (ports.Table, error) {
 
 func (*fakeKernel) Connect(context.Context, netip.AddrPort) ports.Answer { return ports.Refused }
 
+func (*fakeKernel) MayLeadToLoopback(netip.Addr) bool { return false }
+
 // queriesIn returns how often the kernel is asked in some time from now.
 func (k *fakeKernel) queriesIn(d time.Duration) int {
 	count := func() int {
@@ -168,5 +170,29 @@ func TestDeadServersStayWithheldAcrossARestart(t *testing.T) {
 		after.Restore(ofRegistry)
 		after.LookAtPorts()
 		wantFailures(t, after, 0, "api no longer listens", "web no longer listens")
+	})
+}
+
+func TestDeadServersStayWithheldAcrossAReboot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		kernel := new(fakeKernel)
+		boot := func(services string, want ...string) {
+			t.Helper()
+			m := New(Config{Self: netip.MustParseAddr("10.0.0.1"), StandbyDir: dir, Ports: kernel, Log: slog.New(slog.DiscardHandler)})
+			defer m.Close()
+			offers, err := ParseOffers(strings.Fields(services))
+			assert.Must(t, err)
+			assert.Must(t, m.Configure(offers, time.Second))
+			m.LookAtPorts()
+			wantFailures(t, m, 0, want...)
+		}
+		kernel.listen("0.0.0.0:1", nil)
+		boot("web=1 late=2")
+		kernel.listen("", nil)
+		boot("web=1 late=2", "web no longer listens")
+		boot("web=1 late=2", "web no longer listens")
+		boot("late=2")
+		boot("web=1 late=2")
 	})
 }

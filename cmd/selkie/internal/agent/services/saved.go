@@ -16,7 +16,7 @@ type Saved struct {
 	Failure    string  `json:"failure,omitempty"`
 	TTLSeconds float64 `json:"ttl_seconds,omitempty"`
 	Labels     string  `json:"labels,omitempty"`
-	// HasListened says that the server is known to use TCP at its port.
+	// HasListened says that the port is known to have had a server.
 	HasListened bool `json:"has_listened,omitempty"`
 }
 

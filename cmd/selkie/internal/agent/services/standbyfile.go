@@ -1,9 +1,7 @@
 package services
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
@@ -14,8 +12,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
-	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -62,16 +58,9 @@ func openStandbyFile(dir string, log *slog.Logger) *standbyFile {
 }
 
 func (f *standbyFile) load() error {
-	if safefile.IsStream(f.path) { // Reading a pipe could block forever.
-		return fmt.Errorf("%s is a pipe or a device: %w", f.path, durable.ErrDamaged)
-	}
-	text, err := durable.Load(f.path)
+	all, err := readInstances(f.path)
 	if err != nil {
 		return err
-	}
-	var all []Saved
-	if err := json.Unmarshal(text, &all); err != nil {
-		return fmt.Errorf("%s: %w", f.path, err)
 	}
 	for _, saved := range all {
 		if s, ok := saved.Service(); ok {
@@ -166,12 +155,5 @@ func (f *standbyFile) write(instances []selkie.Service) error {
 	for i, s := range instances {
 		all[i] = Saved{Name: s.Name, Addr: servicetag.Format(s.Addr, ""), Labels: s.Labels}
 	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		return err
-	}
-	if err := durable.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
-		return err
-	}
-	return durable.Store(f.path, 0o600, text)
+	return writeInstances(f.path, all)
 }
