@@ -268,3 +268,25 @@ func TestLargeCallsStayOnTheirDistantRelay(t *testing.T) {
 		})
 	}
 }
+
+// The requests bring the path back from its detour, and the write is the first to meet the new cut.
+func TestWriteCrossesACutThatReturns(t *testing.T) {
+	t.Parallel()
+	for size, limit := range map[int]time.Duration{10: 200 * time.Millisecond, 20_000: 600 * time.Millisecond} {
+		inWorld(t, 3, func(w *world) {
+			calls := load{rate: 10, lasts: 2 * time.Second, timeout: 2 * time.Second}
+			for round := range 3 {
+				w.cut(both, between)
+				w.runWhole(calls)
+				w.cut(both, nowhere)
+				w.runWhole(calls)
+				w.cut(both, between)
+				key := fmt.Sprint(round)
+				assert.Must(w.t, w.nodes[1].Map("m").Set(key, make([]byte, size)))
+				time.Sleep(limit)
+				_, hasArrived := w.nodes[2].Map("m").Get(key)
+				assert.Equal(w.t, fmt.Sprintf("a write of %d bytes has arrived", size), hasArrived, true)
+			}
+		})
+	}
+}

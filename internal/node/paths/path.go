@@ -154,6 +154,9 @@ func (p *Path) isTestingDatagrams(now swim.Instant) bool {
 }
 
 func (p *Path) endSilence(now swim.Instant) {
+	if p.state == Through {
+		p.relays.left = now
+	}
 	p.heard = now
 	p.state = p.usual
 	p.probing.unanswered = 0

@@ -97,13 +97,11 @@ func (t *Table) with(member swim.ID, mustExist bool, f func(*Path)) {
 	}
 }
 
-// FirstWay returns the way that a call should try first, with its relay if that is a detour.
+// FirstWay returns the way that a call should try first. via is the relay of that detour, or of one
+// that the calls have lately left, because a cut may return. Otherwise it is zero.
 func (t *Table) FirstWay(to swim.ID, trial Trial) (way Way, via swim.ID) {
 	way = trial.UsualWay()
-	t.with(to, false, func(p *Path) {
-		way = p.firstWay(trial, memoryTrips*t.cfg.RoundTrip, t.cfg.Clock())
-		via = p.Relay()
-	})
+	t.with(to, false, func(p *Path) { way, via = p.firstWay(trial, memoryTrips*t.cfg.RoundTrip, t.cfg.Clock()) })
 	return way, via
 }
 

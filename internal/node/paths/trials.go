@@ -24,17 +24,21 @@ func (t Trial) UsualWay() Way {
 	return Datagram
 }
 
-// firstWay returns the way to try first. What nobody has tested for memory does not count, so the
-// usual way is tried again then.
-func (p *Path) firstWay(t Trial, memory time.Duration, now swim.Instant) Way {
+// firstWay returns the way to try first, and the relay if calls need it or have lately needed it.
+// What nobody has tested for memory does not count, so the usual way is tried again then.
+func (p *Path) firstWay(t Trial, memory time.Duration, now swim.Instant) (Way, swim.ID) {
 	if p.tested == 0 || now.Sub(p.tested) > memory {
-		return t.UsualWay()
+		return t.UsualWay(), swim.ID{}
 	}
 	fits := min(t.Size, t.Room) <= p.Room(t.Room)
+	way := p.Way(fits && !t.isLarge())
 	if t.isLarge() && p.state != Through && p.streams.areBlocked && fits && p.usual == Direct {
-		return Datagram // Pieces cost a third member nothing.
+		way = Datagram // Pieces cost a third member nothing.
 	}
-	return p.Way(fits && !t.isLarge())
+	if way == Detour || (p.relays.left != 0 && now.Sub(p.relays.left) <= memory) {
+		return way, p.relays.via
+	}
+	return way, swim.ID{}
 }
 
 // noteAnswer notes the way on which a call was answered. hasMoved says that another was tried first.

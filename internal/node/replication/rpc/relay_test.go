@@ -15,7 +15,7 @@ import (
 func (n *network) startWithPreferredRelay(t *testing.T) *Endpoint {
 	n.isCut = true
 	c := n.start(t)
-	c.cfg.Relays = func(swim.ID) (preferred, random swim.ID) { return member(3), member(2) }
+	c.cfg.Relays = func(swim.ID) (swim.ID, []swim.ID) { return member(3), []swim.ID{member(2)} }
 	return c
 }
 
@@ -47,7 +47,7 @@ func wantCallThrough(t *testing.T, c *Endpoint, relay int, within time.Duration)
 	assert.Must(t, err)
 	assert.Equal(t, "the answer", string(answer), "ba")
 	assert.AtMost(t, "the time", time.Since(began), within+roundTrip/10)
-	_, remembered := c.waysOf(member(1), paths.Trial{Room: room})
+	_, remembered := c.cfg.Paths.FirstWay(member(1), paths.Trial{Room: room})
 	assert.Equal(t, "the relay of the next call", remembered, member(relay))
 }
 

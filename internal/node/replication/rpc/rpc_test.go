@@ -57,7 +57,7 @@ func (n *network) start(t *testing.T) *Endpoint {
 			RoundTrips: trips, Budget: pace.NewBudget(trips),
 			Paths: paths.NewTable(paths.Config{Clock: clock, RoundTrip: roundTrip, HasSecondWay: true}),
 			Room:  room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
-			Relays:   func(swim.ID) (preferred, random swim.ID) { return swim.ID{}, member(2) },
+			Relays:   func(swim.ID) (swim.ID, []swim.ID) { return swim.ID{}, []swim.ID{member(2)} },
 			Handle:   func(_ swim.ID, question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
 			Datagram: func(to swim.ID, body []byte) error { n.send(t, i, numberOf(to), body); return nil },
 			Greet: func(_ context.Context, of swim.ID) error {
@@ -169,8 +169,8 @@ func TestSlowThirdMemberIsKeptWhileNoOtherWayWorks(t *testing.T) {
 		if _, err := c.Call(WhenStalled(t.Context(), func() { t.Error("the call has stalled") }), member(1), nil, 0); err != nil {
 			t.Fatal(err)
 		}
-		if ways, _ := c.waysOf(member(1), paths.Trial{Room: room}); ways[0] != paths.Detour {
-			t.Errorf("the ways are %v", ways)
+		if way, _ := c.cfg.Paths.FirstWay(member(1), paths.Trial{Room: room}); way != paths.Detour {
+			t.Errorf("the first way is %v", way)
 		}
 	})
 }
