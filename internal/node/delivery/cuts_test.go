@@ -88,12 +88,12 @@ func TestLargeCallsTakeADetourIfOnlyTCPIsCut(t *testing.T) {
 }
 
 func TestBlockedUDPDoesNotLimitTheRate(t *testing.T) {
-	for name, isOld := range map[string]bool{"this release": false, "the last release": true} {
+	for name, isFull := range map[string]bool{"with a pipe": false, "without room for a pipe": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, 3, func(w *world) {
-				if isOld {
-					w.imitateLastRelease(2)
+				if isFull {
+					w.service(2).RefusePipes()
 				}
 				w.cut(simnet.UDP, everywhere)
 				time.Sleep(20 * time.Second)
@@ -101,7 +101,7 @@ func TestBlockedUDPDoesNotLimitTheRate(t *testing.T) {
 				w.t.Logf("the median is %v, and the longest time %v", r.percentile(50), r.percentile(100))
 				assert.AtMost(w.t, "the median", r.percentile(50), 5*time.Millisecond)
 				assert.AtMost(w.t, "packets of the third member", r.ofOthers.Packets, 200)
-				assert.Equal(w.t, "there is a pipe", w.service(1).DialledPipes() > 0, !isOld)
+				assert.Equal(w.t, "there is a pipe", w.service(1).DialledPipes() > 0, !isFull)
 			})
 		})
 	}
@@ -159,7 +159,7 @@ func TestCallsLeaveTheirOpenStreamsIfOnlyTCPIsCut(t *testing.T) {
 func TestPausedMemberMovesNoCallsToOtherWays(t *testing.T) {
 	t.Parallel()
 	inWorld(t, 4, func(w *world) {
-		w.imitateLastRelease(2)
+		w.service(2).RefusePipes()
 		time.AfterFunc(time.Second/2, func() { // The streams resume a moment before the datagrams.
 			w.host(2).Pause(400 * time.Millisecond)
 			nodetest.Stall(w.nodes[2], 420*time.Millisecond)
@@ -173,7 +173,7 @@ func TestPausedMemberMovesNoCallsToOtherWays(t *testing.T) {
 func TestFullQueueCausesFewRepeats(t *testing.T) {
 	t.Parallel()
 	inWorld(t, 3, func(w *world) {
-		w.imitateLastRelease(2)
+		w.service(2).RefusePipes()
 		const calls, work = 4000, 5 * time.Millisecond
 		nodetest.Receive(w.nodes[2], func(selkie.Message) { time.Sleep(work) })
 		before, began := w.host(1).Sent(), time.Now()

@@ -20,6 +20,9 @@ func (d *Service) AnswerBytes() int { return int(d.debts.bytes.Load()) }
 
 func (d *Service) DialledPipes() int { return int(d.dialledPipes.Load()) }
 
+// RefusePipes uses up the room for the pipes of other members.
+func (d *Service) RefusePipes() { d.acceptedPipes.Add(maxPipes) }
+
 func (d *Service) ForgetRequests() {
 	for _, l := range d.lines.list() {
 		l.mu.Lock()

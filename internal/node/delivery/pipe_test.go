@@ -7,30 +7,20 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/delivery"
-	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 var busy = load{rate: 1000, lasts: time.Second, timeout: 2 * time.Second}
-
-// imitateLastRelease makes a member announce the features of release 0.11.
-func (w *world) imitateLastRelease(i int) {
-	nodetest.AnnounceFeatures(w.t, w.nodes[i], peer.OurFeatures&^peer.Batches)
-	for _, n := range w.nodes {
-		nodetest.ForgetFeatures(n)
-	}
-}
 
 func TestOnlyBusyNeighboursShareAPipe(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare     func(*world)
 		rate, pipes int
 	}{
-		"busy":             {func(*world) {}, 1000, 1},
-		"quiet":            {func(*world) {}, 100, 0},
-		"the last release": {func(w *world) { w.imitateLastRelease(2) }, 1000, 0},
+		"busy":         {func(*world) {}, 1000, 1},
+		"quiet":        {func(*world) {}, 100, 0},
+		"without room": {func(w *world) { w.service(2).RefusePipes() }, 1000, 0},
 		"distant": {func(w *world) {
 			w.network.Change(func(c *simnet.Conditions) { c.Latency = 20 * time.Millisecond })
 			time.Sleep(time.Minute)

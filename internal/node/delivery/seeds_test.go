@@ -43,7 +43,7 @@ func pick[T any](random *rand.Rand, all ...T) T { return all[random.IntN(len(all
 func (w *world) runSeed(random *rand.Rand) {
 	const lasts = 12 * time.Second
 	if random.IntN(3) == 0 {
-		w.imitateLastRelease(random.IntN(3))
+		w.service(random.IntN(3)).RefusePipes()
 	}
 	caller, receiver := w.nodes[1].Self().ID, w.nodes[2].Self().ID
 	var loads sync.WaitGroup
