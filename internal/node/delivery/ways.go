@@ -136,7 +136,7 @@ func (l *line) takeProbeReply(number uint64, by *arrival) bool {
 	case by.route != &l.datagrams:
 		return false
 	case size <= math.MaxUint16:
-		l.path.NotePaddedReply(int(size), by.now)
+		l.path.NoteDatagram(int(size), by.now)
 	case number == l.probes.last:
 		took, trips := by.now.Sub(l.probes.sent), l.client.RoundTrips()
 		l.noteProbeReply(trips.IsLate(l.peer, took), by.now)

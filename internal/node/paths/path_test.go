@@ -72,7 +72,7 @@ func (d *driver) call(n network, size int) {
 
 func (d *driver) follow(n network, step Step) {
 	if step.PaddedProbe > 0 && step.PaddedProbe <= n.largestDatagram {
-		d.NotePaddedReply(step.PaddedProbe, d.now)
+		d.NoteDatagram(step.PaddedProbe, d.now)
 	}
 	if step.Probe && n.largestDatagram > 0 {
 		d.NoteProbeReply(n.isFull, d.now)

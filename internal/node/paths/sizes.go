@@ -16,10 +16,6 @@ type sizes struct {
 	// isOpen says that no small probe has been answered since the latest padded one left.
 	isOpen bool
 	due    swim.Instant
-
-	// A padded probe has shown that a size passes, which holds until trustedUntil.
-	trusted      int
-	trustedUntil swim.Instant
 }
 
 const (
@@ -43,8 +39,7 @@ func (p *Path) Room(most int) int {
 // through before the size is tested.
 func (p *Path) NoteLoss(size int, now swim.Instant) {
 	s := &p.sizes
-	isTrusted := size <= s.trusted && now < s.trustedUntil
-	if size <= safeSize || isTrusted || !p.hasSecondWay || (s.suspect != 0 && s.suspect <= size && s.due != Never) {
+	if size <= safeSize || !p.hasSecondWay || (s.suspect != 0 && s.suspect <= size && s.due != Never) {
 		return
 	}
 	if s.suspect == 0 || size < s.suspect {
@@ -58,13 +53,6 @@ func (p *Path) NoteUse(now swim.Instant) {
 	if s := &p.sizes; s.lost != 0 && s.due == Never {
 		s.due = now.Add(sizePause)
 	}
-}
-
-// NotePaddedReply notes the reply to a padded probe.
-func (p *Path) NotePaddedReply(size int, now swim.Instant) {
-	p.sizes.trusted = size
-	p.sizes.trustedUntil = now.Add(sizePause)
-	p.NoteDatagram(size, now)
 }
 
 func (p *Path) notePassed(size int, now swim.Instant) {
