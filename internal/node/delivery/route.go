@@ -5,6 +5,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -85,6 +86,7 @@ func (l *line) dropRoute(r *route) {
 	switch r {
 	case l.pipes.route:
 		l.pipes.route = nil
+		l.pipeDue = loop.Never
 	case l.detour:
 		l.detour = nil
 	}
