@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"context"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/paths"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // receipts tells the member which of our requests have ended, so that it can free their answers
@@ -20,7 +20,7 @@ type receipts struct {
 	unsure     []byte
 	unsureRoom int
 
-	isOnStream bool
+	streamDue swim.Instant // No stream carries receipts before this time.
 }
 
 const (
@@ -80,30 +80,26 @@ func (l *line) sendReceipts() {
 // streamReceipts sends receipts over a stream in the background, for a line that has neither
 // datagrams nor a pipe. Release 0.12 refuses them, so a failure causes a longer pause.
 func (l *line) streamReceipts() {
-	if l.receipts.isOnStream {
+	r := &l.receipts
+	if l.env.Clock() < r.streamDue {
+		l.schedule(&l.receiptsDue, r.streamDue)
 		return
 	}
-	l.receipts.isOnStream = true
-	to := l.peer
-	question := link.Question{
-		Head:    link.AppendMessage(nil, link.KindReceipt, l.self, to),
-		Payload: l.receipts.waiting,
-		Opening: firstStreamTime, Silence: firstStreamTime,
-	}
-	l.receipts.waiting = nil
-	l.cfg.Go(func(ctx context.Context) {
-		pause := streamReceiptDelay
-		err := l.client.Streams().Ask(ctx, to, question, func(link.Message) error { return nil })
+	f := receiptOf(r.waiting)
+	r.waiting = nil
+	r.streamDue = loop.Never
+	l.askAside(f, firstStreamTime, func(err error) {
+		r.streamDue = l.env.Clock().Add(streamReceiptDelay)
 		if err != nil {
-			pause = askTime
+			r.streamDue = r.streamDue.Add(askTime)
 		}
-		time.AfterFunc(pause, func() {
-			l.mu.Lock()
-			defer l.unlock()
-			l.receipts.isOnStream = false
-			l.schedule(&l.receiptsDue, l.env.Clock())
-		})
+		l.schedule(&l.receiptsDue, r.streamDue)
 	})
+}
+
+// receiptOf returns the frame for some numbers, into which it points.
+func receiptOf(numbers []byte) frame {
+	return frame{kind: link.KindReceipt, number: binary.BigEndian.Uint64(numbers), rest: numbers[numberSize:]}
 }
 
 // ServeReceipts takes receipts that came over a stream.
@@ -126,7 +122,7 @@ func (d *Service) ServeReceipts(s *link.Stream, m link.Message) error {
 func (r *receipts) drain(room int, send func(frame)) (count int) {
 	most := max(min(room, batchSize)/numberSize, 1) * numberSize
 	for numbers := range slices.Chunk(r.waiting, most) {
-		send(frame{kind: link.KindReceipt, number: binary.BigEndian.Uint64(numbers), rest: numbers[numberSize:]})
+		send(receiptOf(numbers))
 		count++
 	}
 	r.waiting = r.waiting[:0]

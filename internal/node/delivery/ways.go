@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"context"
 	"math"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -164,14 +163,7 @@ func (l *line) noteProbeReply(isLate bool, now swim.Instant) {
 func (l *line) probeStream() {
 	to := l.peer
 	timeout := max(2*l.client.RoundTrip(), 2*l.client.RoundTrips().StreamTime(to))
-	question := link.Question{
-		Head:    l.appendMessage(nil, frame{kind: link.KindAgain, number: l.probes.last}),
-		Opening: timeout, Silence: timeout,
-	}
-	l.cfg.Go(func(ctx context.Context) {
-		err := l.client.Streams().Ask(ctx, to, question, func(link.Message) error { return nil })
-		l.mu.Lock()
-		defer l.unlock()
+	l.askAside(frame{kind: link.KindAgain, number: l.probes.last}, timeout, func(err error) {
 		if l.peer == to {
 			l.path.NoteStreamProbe(err == nil, l.env.Clock())
 		}
