@@ -155,7 +155,7 @@ func (p *Path) isTestingDatagrams(now swim.Instant) bool {
 
 func (p *Path) endSilence(now swim.Instant) {
 	if p.state == Through {
-		p.relays.left = now
+		p.relays.left = p.tested // A detour that has merely expired leaves no spare relay.
 	}
 	p.heard = now
 	p.state = p.usual

@@ -183,3 +183,21 @@ func TestASlowMemberGetsFewPaddedProbes(t *testing.T) {
 	}
 	assert.Equal(t, "the padded probes in a second", padded, 1)
 }
+
+// Otherwise the race after a few lost packets would put the calls back on the detour for ever.
+func TestADetourThatHasExpiredLeavesNoSpareRelay(t *testing.T) {
+	to, relay := member(t, 1, 1), member(t, 2, 1)
+	small := Trial{Size: 100, Room: room}
+	for lasts, want := range map[time.Duration]swim.ID{time.Second: relay, 2 * time.Minute: {}} {
+		now := swim.Instant(time.Second)
+		table := NewTable(Config{Clock: func() swim.Instant { return now }, RoundTrip: time.Second / 2, HasSecondWay: true})
+		table.NoteAnswer(to, small, Detour, relay, true)
+		now = now.Add(lasts)
+		held := table.Hold(to)
+		held.NoteDatagram(100, now)
+		held.tested = now // Any later probe sets this.
+		way, spare := table.FirstWay(to, small)
+		assert.Equal(t, "the way", way, Datagram)
+		assert.Equal(t, "the spare relay", spare, want)
+	}
+}

@@ -9,8 +9,9 @@ import (
 // This file looks for a third member that reaches the member, and remembers it (rule Q9).
 
 type relays struct {
-	via  swim.ID      // This member has reached the member lately, in either direction. It may be zero.
-	left swim.Instant // The calls last returned from the detour at this time, which may be 0.
+	via swim.ID // This member has reached the member lately, in either direction. It may be zero.
+	// left is when the calls were last known to need a detour that they have left since, or 0.
+	left swim.Instant
 	// timeouts counts the detours that were given up since a large batch passed in its usual time.
 	// Each doubles the time for the next one, which may merely be slow.
 	timeouts int
