@@ -53,7 +53,7 @@ func create(path string) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(temp.Name())
+	defer func() { _ = os.Remove(temp.Name()) }() // If it stays, it is private too.
 	_, err = fmt.Fprintln(temp, sealed.NewKey().Reveal())
 	err = errors.Join(err, temp.Sync(), temp.Close())
 	if err != nil {
