@@ -3,10 +3,13 @@
 package webui
 
 import (
+	"bytes"
 	"embed"
 	"io/fs"
 	"net/http"
 	"path"
+	"regexp"
+	"time"
 )
 
 //go:embed index.html *.css *.js *.svg
@@ -38,6 +41,10 @@ func serveImport(w http.ResponseWriter, r *http.Request) {
 	file(name, kind)(w, r)
 }
 
+// commentLine matches a line of a script that has only a comment, which the browser does not need.
+// The line break stays, so that the line numbers of errors are those of the source.
+var commentLine = regexp.MustCompile(`(?m)^ *//.*`)
+
 func file(name, kind string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -47,6 +54,14 @@ func file(name, kind string) http.HandlerFunc {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cache-Control", "no-cache")
-		http.ServeFileFS(w, r, files, name)
+		content, err := files.ReadFile(name)
+		if err != nil {
+			http.NotFound(w, r)
+			return
+		}
+		if path.Ext(name) == ".js" {
+			content = commentLine.ReplaceAll(content, nil)
+		}
+		http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(content))
 	}
 }
