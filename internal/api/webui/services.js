@@ -41,6 +41,12 @@ function withIntent(e) {
   return match ? { ...e, state: match[1], reason: match[2] } : e;
 }
 
+// outputHints says where the output of a failing check is, by what the reader lacks to see it here.
+const outputHints = {
+  admin: "To see what this agent's failing check has printed, read its log or use the admin token.",
+  agent: "What a failing check of another member has printed stays on its machine. Read that agent's log, or open its web UI with the admin token.",
+};
+
 function endpointsOf({ endpoints, more: omitted, error }) {
   if (error) return quiet(`They are unknown: ${error}`);
   if (!endpoints.length) return quiet("No member offers this service.");
@@ -49,6 +55,6 @@ function endpointsOf({ endpoints, more: omitted, error }) {
   const status = (e) => [h("b", { class: tones[e.state] ?? "" }, e.state), e.reason && `: ${e.reason}`, e.output && h("pre", {}, e.output)];
   return [
     table(["member", "address", "status"], some.map((e) => [link("members", e.member_addr, e.member), address(e), status(e)])), more,
-    some.some((e) => e.state === "not usable" && !e.output) && quiet("What a failing check has printed stays on its machine. The web UI and the log of that agent show it."),
+    Object.entries(outputHints).filter(([need]) => some.some((e) => e.output_needs === need)).map(([, hint]) => quiet(hint)),
   ];
 }

@@ -169,9 +169,14 @@ func startWithTokens(t *testing.T, dir string) (agent process, endpoint string) 
 		"--admin", "http://127.0.0.1:0",
 		"--read-token-file", writeToken(t, dir, "read", readToken),
 		"--metrics-token-file", writeToken(t, dir, "metrics", metricsToken))
+	return agent, endpointOf(t, agent)
+}
+
+// endpointOf waits for the URL of an agent's HTTP endpoint.
+func endpointOf(t *testing.T, agent process) string {
 	const pattern = `(http://127\.0\.0\.1:[1-9]\d*)`
 	agent.AwaitMatch(pattern)
-	return agent, agenttest.Part(t, agent.Output(), pattern)
+	return agenttest.Part(t, agent.Output(), pattern)
 }
 
 // writeToken replaces a token file in one step, and returns its path.
