@@ -57,7 +57,7 @@ function ageOf(time) {
 }
 
 function surveyRow(r, i, rows) {
-  const name = h("th", { scope: "row" }, r.name);
+  const name = h("th", { scope: "row" }, h("span", {}, r.name));
   if (!r.rtt_seconds) return h("tr", {}, name, h("td", { colspan: rows.length + 2, class: "cut" }, "no answer"));
   const trip = (ms) => (ms < 0 ? h("td", { class: "cut" }, "×") : h("td", { class: ms < 2 ? "r0" : ms < 20 ? "r1" : "r2" }, ms.toFixed(ms < 10 ? 1 : 0)));
   return h("tr", {}, name, h("td", {}, `${r.active}`), h("td", {}, r.clock), r.rtt_seconds.map((t, j) => (i === j ? h("td") : trip(t * 1000))));

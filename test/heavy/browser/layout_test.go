@@ -77,3 +77,55 @@ func TestPageHasReadableTiles(t *testing.T) {
 	}
 	b.fits("colours")
 }
+
+// faintTexts lists the texts of the survey and the headings whose contrast is below 4.5.
+const faintTexts = `{
+	const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
+	const ancestors = (e) => (e ? [...ancestors(e.parentElement), getComputedStyle(e)] : []);
+	const luminance = (styles, ink) => {
+		canvas.globalAlpha = 1;
+		for (const style of styles) {
+			canvas.globalAlpha *= style.opacity;
+			canvas.fillStyle = style.backgroundColor;
+			canvas.fillRect(0, 0, 1, 1);
+		}
+		canvas.fillStyle = ink;
+		canvas.fillRect(0, 0, 1, 1);
+		const [r, g, b] = [...canvas.getImageData(0, 0, 1, 1).data].map((x) => x / 255)
+			.map((x) => (x <= 0.04045 ? x / 12.92 : ((x + 0.055) / 1.055) ** 2.4));
+		return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+	};
+	[...document.querySelectorAll("#matrix :is(th, td), #grid :is(h3, button), .lane p, dt")].filter((e) => {
+		const ratio = luminance(ancestors(e), getComputedStyle(e).color) / luminance(ancestors(e), "transparent");
+		return Math.max(ratio, 1 / ratio) < 4.5;
+	}).map((e) => e.innerText).join();
+}`
+
+func TestPageHasAReadableSurvey(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.start("long", "--name", "payments-reconciliation-worker-eu-west-1-production-7d9f8b6c5d-x2k4qz")
+	c.start("wide", "--name", "東京本社")
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr), chromedp.EmulateViewport(360, 700))
+	b.says("headline", "All 3 members are alive")
+	b.click("#ask")
+	b.says("matrix", "東京本社")
+	const firstCell = `document.querySelector("#matrix td").getBoundingClientRect()`
+	assert.Equal(t, "a cell is in the window", eval[bool](b, firstCell+".right < innerWidth"), true)
+	assert.Equal(t, "the head is low", eval[bool](b, `document.querySelector("#matrix tr").offsetHeight < 200`), true)
+	assert.Equal(t, "the rotation", eval[string](b, `getComputedStyle(document.querySelector(".to span")).rotate`), "none")
+	b.fits("survey")
+
+	wantContrast := func(what string) {
+		for _, theme := range []string{"dark", "light"} {
+			b.useTheme(theme)
+			assert.Equal(t, what+" in "+theme, eval[string](b, faintTexts), "")
+		}
+		b.fits(what)
+	}
+	c.agents["wide"].Kill()
+	b.says("reachsay", "This result is outdated")
+	wantContrast("faint-survey")
+	c.agents["observer"].Kill()
+	b.says("live", "The agent does not answer")
+	wantContrast("faint-page")
+}

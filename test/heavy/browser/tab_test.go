@@ -103,7 +103,7 @@ func (b *tab) tabTo(selector string) {
 // fits checks the page at three widths. It saves pictures in both themes in the directory $SCREENSHOTS.
 func (b *tab) fits(name string) {
 	b.t.Helper()
-	for _, width := range []int64{390, 500, 1280} {
+	for _, width := range []int64{360, 500, 1280} {
 		b.do(chromedp.EmulateViewport(width, 900))
 		if got := eval[int64](b, "document.documentElement.scrollWidth"); got > width {
 			b.t.Errorf("%s: the page has %d px in a window of %d", name, got, width)
