@@ -16,11 +16,11 @@ export async function readMaps() {
 }
 
 export const readEntries = oneAtATime(async () => {
-  if (chosen("maps") !== name) [name, offset, found, whole, $("key").value] = [chosen("maps"), 0, undefined, "", ""];
+  if (chosen("maps") !== name) [name, page, offset, whole, $("key").value] = [chosen("maps"), undefined, 0, "", ""];
   const asked = offset, find = $("key").value.trim();
-  page = name && await askAgain(find === found && page, "overview/maps", { name, offset, find, ...whole && { whole } });
-  found = find;
-  if (offset === asked) offset = page?.offset ?? offset;
+  page = name && await askAgain(page, "overview/maps", { name, offset, find, ...whole && { whole } });
+  if (!page?.isOutdated) found = find;
+  if (offset === asked && find === found) offset = page?.offset ?? offset;
   drawMaps();
 });
 
@@ -44,8 +44,9 @@ function drawEntries({ shown, entries = [], matches = 0, offset = 0, per_page: p
   $("previous").setAttribute("aria-disabled", offset === 0); // A disabled button would lose the focus.
   $("next").setAttribute("aria-disabled", last >= matches);
   if (error) return put("entries", quiet(`They are unknown: ${error}`));
-  if (!matches) return put("entries", outdated(page), quiet(found ? "No key contains this text." : "This map has no keys."));
-  put("entries", outdated(page), table(["key", "value"], entries.map((e) => [h("code", {}, e.key), valueOf(e)])));
+  const waits = page.isOutdated && found !== $("key").value.trim() && quiet("Your search will apply when the agent answers again.");
+  if (!matches) return put("entries", outdated(page), waits, quiet(found ? `No key contains "${found}".` : "This map has no keys."));
+  put("entries", outdated(page), waits, table(["key", "value"], entries.map((e) => [h("code", {}, e.key), valueOf(e)])));
 }
 
 function valueOf({ key, value, bytes, binary, cut }) {

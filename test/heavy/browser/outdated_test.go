@@ -65,3 +65,22 @@ func TestPageKeepsWhatItKnowsWhileTheAgentIsAway(t *testing.T) {
 	const onTop = `(({ x, y }) => document.elementFromPoint(x + 20, y + 5)?.innerText)(document.getElementById("live").getBoundingClientRect())`
 	assert.Equal(t, "the notice", eval[string](b, "String("+onTop+")"), "The agent does not answer")
 }
+
+func TestPageKeepsTheEntriesDuringASearchWithoutTheAgent(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.run("map", "set", "settings", "banner", "Sale!")
+	c.run("map", "set", "settings", "colour", "blue")
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	b.click("#maps a")
+	b.says("range", "1–2 of 2")
+
+	c.agents["observer"].Stop()
+	b.fill("key", "col")
+	b.says("entries", "Your search will apply when the agent answers again")
+	b.says("entries", "Sale!")
+	b.fits("search-away")
+
+	c.start("observer")
+	b.says("range", "1–1 of 1")
+	b.lacks("document.body.innerText", "Your search")
+}
