@@ -23,3 +23,9 @@ export function focusOn(element, options) {
 }
 
 export const isFocusLost = () => document.activeElement === document.body || !document.activeElement.checkVisibility();
+
+// isFocusInView reports whether the middle of the focused element is within the window.
+export function isFocusInView() {
+  const { top, bottom } = document.activeElement.getBoundingClientRect(), middle = (top + bottom) / 2;
+  return document.activeElement === document.body || (middle >= 0 && middle <= innerHeight);
+}

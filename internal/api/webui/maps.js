@@ -54,7 +54,8 @@ function valueOf({ key, value, bytes, binary, cut }) {
   if (!bytes) return note("empty");
   const size = count(bytes, "byte"), isWhole = !cut && key === whole;
   const button = (cut || isWhole) && h("button", { type: "button", "data-key": key, "aria-expanded": `${isWhole}` }, cut ? `Show all ${size}` : "Show less");
-  return [binary && note(`binary, ${size}`), h("code", isWhole ? { class: "all" } : {}, value, cut && " …"), button];
+  // The button comes first, because a long value would push it out of the window with the focus.
+  return [button, binary && note(`binary, ${size}`), h("code", isWhole ? { class: "all" } : {}, value, cut && " …")];
 }
 
 function turn(pages) {

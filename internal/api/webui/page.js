@@ -2,6 +2,7 @@
 
 import { $, facts, h, put, share, shortVersion, toggle } from "./dom.js";
 import { call, every } from "./agent.js";
+import { focusOn, isFocusInView } from "./focus.js";
 import { storedToken, takeToken } from "./token.js";
 import { closeOnEscape, reveal } from "./panels.js";
 import { drawMembers, readMember } from "./members.js";
@@ -99,11 +100,22 @@ async function follow() {
   reveal();
 }
 
-addEventListener("click", ({ target }) => {
-  if (!target.dataset?.list) return;
-  toggle(target.dataset.list);
+// itemsOf selects the items of each list that has a button.
+const itemsOf = { services: "#services .share", endpoints: "#endpoints tbody tr", holders: "#holders tbody tr", maps: "#maps li", lanes: ".lane" };
+
+// toggleList shows more or fewer items of a list. If new items push the button out of the window,
+// the first of them gets the focus, so that the reader stays in place.
+function toggleList(list) {
+  const items = () => document.querySelectorAll(itemsOf[list]), before = items().length;
+  toggle(list);
   draw();
-});
+  if (isFocusInView()) return;
+  const first = items()[before];
+  if (first) focusOn(first.querySelector("a") ?? first);
+  else document.activeElement.scrollIntoView({ block: "nearest" });
+}
+
+addEventListener("click", ({ target }) => target.dataset?.list && toggleList(target.dataset.list));
 addEventListener("input", draw);
 addEventListener("keydown", (e) => failure?.needsToken || closeOnEscape(e)); // Otherwise the key is meant for the dialog.
 addEventListener("hashchange", follow);

@@ -3,8 +3,11 @@
 package browser
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -75,4 +78,49 @@ func TestPageKeepsTheFocusOnItsItem(t *testing.T) {
 	c.run("map", "delete", "a", "key")
 	b.has(`document.querySelectorAll("#maps a").length`, "1")
 	assert.Equal(t, "the focus without its item", eval[string](b, focused), "maps")
+}
+
+func TestPageKeepsTheFocusInTheWindow(t *testing.T) {
+	b, c := newTab(t), newCluster(t, "gone")
+	var services []string
+	for i := range 30 {
+		services = append(services, "--service", fmt.Sprintf("web%02d=%d", i, 8000+i))
+	}
+	c.start("busy", services...)
+	c.run("map", "set", "m", "key", strings.Repeat("word ", 600)+"the end")
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr), chromedp.EmulateViewport(360, 500))
+	b.says("headline", "All 3 members are alive")
+	c.agents["gone"].Stop()
+	b.says("lanes", "It left the cluster")
+	press := func(selector string) {
+		element := fmt.Sprintf("document.querySelector(%q)", selector)
+		b.has(element+"?.checkVisibility()", "true")
+		eval[bool](b, element+".focus(), true")
+		// As with a keyboard, the character is part of the key's event. chromedp.KeyEvent sends it
+		// afterwards, so that it could also press whatever has got the focus.
+		enter := input.DispatchKeyEventParams{Type: "keyDown", Key: "Enter", Text: "\r", WindowsVirtualKeyCode: 13}
+		_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, enter)
+		assert.Must(t, err)
+	}
+	wantInWindow := func(selector string) {
+		t.Helper()
+		b.has(fmt.Sprintf("document.activeElement.matches(%q)", selector), "true")
+		const isInWindow = "(({ top, bottom }) => top > -1 && bottom < innerHeight + 1)(document.activeElement.getBoundingClientRect())"
+		assert.Equal(t, selector+" is in the window", eval[bool](b, isInWindow), true)
+	}
+
+	for range 2 { // The second time, the panel is open already.
+		press(".lane a")
+		wantInWindow("#who .close")
+	}
+
+	press("#moreservices button")
+	wantInWindow(`#services [href$="/web12"]`)
+	press("#moreservices button")
+	wantInWindow("#moreservices button")
+
+	b.click("#maps a")
+	press("#entries button")
+	b.says("entries", "the end")
+	wantInWindow("#entries button")
 }
