@@ -24,8 +24,8 @@ function forgetToken() {
   location.reload();
 }
 
-// clean drops what a header cannot carry, such as the invisible characters of a pasted text.
-const clean = (text) => text.replace(/[^ -~]/g, "").trim();
+// clean drops the invisible characters and the typographic quotes of a pasted text.
+const clean = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Pi}\p{Pf}]/gu, "").trim();
 
 let isEmptyInURL = false;
 

@@ -218,3 +218,20 @@ func (b *tab) hasNoToken() {
 	assert.Equal(b.t, "buttons to forget", eval[int](b, `document.querySelectorAll(".forget:not([hidden])").length`), 0)
 	assert.Equal(b.t, "the reason", eval[string](b, `document.getElementById("refusal").textContent`), "")
 }
+
+func TestPageTakesATokenInAnyScript(t *testing.T) {
+	const token = "длинныйпарольчитателя"
+	dir := t.TempDir()
+	_, endpoint := startWithTokens(t, dir)
+	writeToken(t, dir, "read", token)
+	b := newTab(t)
+	b.do(chromedp.Navigate(endpoint))
+	b.asksForToken("The agent needs a token", "")
+	b.fill("token", "опечатка")
+	b.do(chromedp.KeyEvent(kb.Enter))
+	b.asksForToken("The agent refuses the token", "it is wrong, or was revoked")
+
+	b.fill("token", "\u200b“"+token+"”\u00a0")
+	b.do(chromedp.KeyEvent(kb.Enter))
+	b.says("headline", "This agent is alone")
+}
