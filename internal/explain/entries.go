@@ -64,7 +64,7 @@ type Entry struct {
 
 // A MapQuery chooses a page of a map.
 type MapQuery struct {
-	Find   string // The keys contain this text, as [escape.Fold] compares it.
+	Find   []string // The keys contain one of these texts, if any, as [escape.Fold] compares them.
 	Offset int
 	Whole  string // The value of this key is not cut. The key is written as in an [Entry].
 }
@@ -78,9 +78,12 @@ func PageOfMap(name string, entries iter.Seq2[string, []byte], query MapQuery) M
 	}
 	page := MapPage{Shown: escape.Plain(name), Entries: []Entry{}, PerPage: entriesPerPage}
 	var chosen []entry
-	find := escape.Fold(query.Find)
+	var texts []string
+	for _, text := range query.Find {
+		texts = append(texts, escape.Fold(text))
+	}
 	for key, value := range entries {
-		if find != "" && !keyContains(key, find) {
+		if len(texts) > 0 && !slices.ContainsFunc(texts, func(find string) bool { return keyContains(key, find) }) {
 			continue
 		}
 		if page.Matches%entriesPerPage == 0 && page.Matches <= query.Offset {
@@ -101,7 +104,7 @@ func PageOfMap(name string, entries iter.Seq2[string, []byte], query MapQuery) M
 // keyContains reports whether a key contains a folded text, which may have the escapes that the
 // reader sees.
 func keyContains(key, find string) bool {
-	return strings.Contains(escape.Fold(key), find) ||
+	return find == "" || strings.Contains(escape.Fold(key), find) ||
 		strings.Contains(find, `\`) && strings.Contains(escape.Fold(escape.Visible(key)), find)
 }
 

@@ -38,7 +38,7 @@ func TestPagesOfAMap(t *testing.T) {
 		{"", 5000, "20 of 120 from 100: Key100"},
 		{"key11", 50, "10 of 10 from 0: Key110"},
 	} {
-		page := PageOfMap("m", entries, MapQuery{Find: c.find, Offset: c.offset})
+		page := PageOfMap("m", entries, MapQuery{Find: []string{c.find}, Offset: c.offset})
 		assert.Equal(t, "the page", fmt.Sprintf("%d of %d from %d: %s", len(page.Entries), page.Matches, page.Offset, page.Entries[0].Key), c.want)
 	}
 }
@@ -51,6 +51,6 @@ func TestKeysAreFoundAsTheyAreShown(t *testing.T) {
 		"a\x1bb":        `a\x1b`,
 	} {
 		entries := func(yield func(string, []byte) bool) { _ = yield(key, nil) && yield("other", nil) }
-		assert.Equal(t, "the matches of "+find, PageOfMap("m", entries, MapQuery{Find: find}).Matches, 1)
+		assert.Equal(t, "the matches of "+find, PageOfMap("m", entries, MapQuery{Find: []string{find}}).Matches, 1)
 	}
 }

@@ -4,6 +4,7 @@
 import { $, count, firstOf, h, outdated, put, quiet, table } from "./dom.js";
 import { askAgain, oneAtATime } from "./agent.js";
 import { chosen, link } from "./route.js";
+import { spellingsOf } from "./search.js";
 
 let list;
 let name, page, offset = 0; // of the chosen map
@@ -18,7 +19,7 @@ export async function readMaps() {
 export const readEntries = oneAtATime(async () => {
   if (chosen("maps") !== name) [name, page, offset, whole, $("key").value] = [chosen("maps"), undefined, 0, "", ""];
   const asked = offset, find = $("key").value.trim();
-  page = name && await askAgain(page, "overview/maps", { name, offset, find, ...whole && { whole } });
+  page = name && await askAgain(page, "overview/maps", { name, offset, find: spellingsOf(find), ...whole && { whole } });
   if (!page?.isOutdated) found = find;
   if (offset === asked && find === found) offset = page?.offset ?? offset;
   drawMaps();

@@ -1,7 +1,12 @@
 // This file compares members with the text of a search.
 
-// fold ignores the differences that a reader cannot see or type, like escape.Fold in Go.
-const fold = (text) => text.toLowerCase().replace(/[\u200b-\u200d]/g, "").replace(/\s/g, " ");
+// fold ignores the differences that a reader cannot see or type, like escape.Fold in Go. It also
+// ignores whether an accent is a character of its own.
+const fold = (text) => text.toLowerCase().normalize("NFD").replace(/[\u200b-\u200d]/g, "").replace(/\s/g, " ");
+
+// spellingsOf returns a text as it is, and with its accents composed and decomposed. The agent has
+// no tables for that.
+export const spellingsOf = (text) => [...new Set([text, text.normalize("NFC"), text.normalize("NFD")])];
 
 export const termsOf = (text) => fold(text).split(" ").filter(Boolean);
 

@@ -111,3 +111,23 @@ func (b *tab) lacks(expression, text string) {
 		b.t.Errorf("the page has %q:\n%s", text, got)
 	}
 }
+
+func TestPageFindsAccentsInBothSpellings(t *testing.T) {
+	const composed, decomposed = "caf\u00e9", "cafe\u0301"
+	b, c := newTab(t), newCluster(t)
+	c.start("first", "--tag", "place="+composed)
+	c.start("second", "--tag", "place="+decomposed)
+	for _, key := range []string{composed, decomposed, "tea"} {
+		c.run("map", "set", "m", key, "value")
+	}
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	b.click("#maps a")
+	for _, text := range []string{composed, decomposed} {
+		b.fill("find", text)
+		b.says("found", "2 of 3 found")
+		b.fill("key", "tea")
+		b.says("range", "1–1 of 1")
+		b.fill("key", text)
+		b.says("range", "1–2 of 2")
+	}
+}
