@@ -60,6 +60,9 @@ type Entry struct {
 	Bytes  int    `json:"bytes"`
 	Binary bool   `json:"binary,omitempty"`
 	Cut    bool   `json:"cut,omitempty"`
+
+	// KeyEscaped tells a key with a tab from one that has a backslash and a t.
+	KeyEscaped bool `json:"key_escaped,omitempty"`
 }
 
 // A MapQuery chooses a page of a map.
@@ -110,6 +113,7 @@ func keyContains(key, find string) bool {
 
 func describeEntry(key string, value []byte, whole string) Entry {
 	e := Entry{Key: cmp.Or(escape.Visible(key), `""`), Bytes: len(value), Binary: isBinary(value)}
+	e.KeyEscaped = key != "" && e.Key != key
 	most := maxShownText
 	if e.Binary {
 		most = maxShownBinary
@@ -132,11 +136,15 @@ func isBinary(value []byte) bool {
 	return !utf8.Valid(value) || slices.ContainsFunc(value, func(b byte) bool { return b < ' ' && !strings.ContainsRune("\a\t\n\r\x1b", rune(b)) })
 }
 
-// Lines escapes all unprintable characters in text except newlines.
+// Lines escapes all unprintable characters in text except newlines and tabs.
 func Lines(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		lines[i] = escape.Visible(line)
+		cells := strings.Split(line, "\t")
+		for j, cell := range cells {
+			cells[j] = escape.Visible(cell)
+		}
+		lines[i] = strings.Join(cells, "\t")
 	}
 	return strings.Join(lines, "\n")
 }

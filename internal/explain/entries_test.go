@@ -13,11 +13,13 @@ func TestValuesStayTextOrAreMarkedAsBinary(t *testing.T) {
 		"":                          {},
 		"Sale! Now $5":              {Value: "Sale! Now $5"},
 		"<b>\x1b[2J\u202e\u3164\nb": {Value: `<b>\x1b[2J\u202e\u3164` + "\nb"},
+		"a\tb\\t":                   {Value: "a\tb\\t"},
 		"\x08\x01":                  {Value: "08 01", Binary: true},
 		strings.Repeat("\xff", 25):  {Value: strings.Repeat("ff ", 23) + "ff", Binary: true, Cut: true},
 		strings.Repeat("€", 400):    {Value: strings.Repeat("€", 333), Cut: true},
 	} {
 		want.Key, want.Bytes = `a\nb\xff`, len(value)
+		want.KeyEscaped = true
 		assert.Equal(t, "the entry", describeEntry("a\nb\xff", []byte(value), ""), want)
 	}
 }

@@ -47,11 +47,13 @@ function drawEntries({ shown, entries = [], matches = 0, offset = 0, per_page: p
   if (error) return put("entries", quiet(`They are unknown: ${error}`));
   const waits = page.isOutdated && found !== $("key").value.trim() && quiet("Your search will apply when the agent answers again.");
   if (!matches) return put("entries", outdated(page), waits, quiet(found ? `No key contains "${found}".` : "This map has no keys."));
-  put("entries", outdated(page), waits, table(["key", "value"], entries.map((e) => [h("code", {}, e.key), valueOf(e)])));
+  put("entries", outdated(page), waits, table(["key", "value"], entries.map((e) => [keyOf(e), valueOf(e)])));
 }
 
+const note = (text) => h("span", { class: "note" }, text);
+const keyOf = (e) => [h("code", {}, e.key), e.key_escaped && note("invisible characters are escaped")];
+
 function valueOf({ key, value, bytes, binary, cut }) {
-  const note = (text) => h("span", { class: "note" }, text);
   if (!bytes) return note("empty");
   const size = count(bytes, "byte"), isWhole = !cut && key === whole;
   const button = (cut || isWhole) && h("button", { type: "button", "data-key": key, "aria-expanded": `${isWhole}` }, cut ? `Show all ${size}` : "Show less");

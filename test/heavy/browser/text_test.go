@@ -131,3 +131,15 @@ func TestPageFindsAccentsInBothSpellings(t *testing.T) {
 		b.says("range", "1–2 of 2")
 	}
 }
+
+func TestPageTellsATabFromItsEscape(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.run("map", "set", "m", "a\tb", "one\ttwo")
+	c.run("map", "set", "m", `a\tb`, `one\ttwo`)
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	b.click("#maps a")
+	b.says("range", "1–2 of 2")
+	cells := eval[[]string](b, `[...document.querySelectorAll("#entries td")].map((e) => e.innerText)`)
+	assert.Equal(t, "the cells", cells, []string{`a\tb` + "\ninvisible characters are escaped", "one\ttwo", `a\tb`, `one\ttwo`})
+	b.fits("tab")
+}
