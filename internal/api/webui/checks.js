@@ -5,12 +5,33 @@ import { call } from "./agent.js";
 
 const answered = {}; // This has the time of each answer, by the id of the element that shows its age.
 let reached = []; // These rows of the survey have an answer.
+const refused = new Set(); // This has "access" and "reach" while they show the refusal of a token.
+const introduction = $("reachsay").textContent;
+
+// ask is like call, and notes whether a section is about to show a refusal.
+async function ask(section, ...request) {
+  refused.delete(section);
+  try {
+    return await call(...request);
+  } catch (error) {
+    if (error.isRefusal || error.isRefusalOfSee) refused.add(section);
+    throw error;
+  }
+}
+
+// forgetRefusals removes the refusals of a token that has been replaced.
+export function forgetRefusals() {
+  if (refused.has("access")) put("access");
+  if (refused.has("reach")) put("reachsay", introduction);
+  for (const section of refused) noteAnswer(`${section}age`, undefined);
+  refused.clear();
+}
 
 // compareAccess shows whether all members accept the same keys, trust the same CAs and have the same revocations.
 async function compareAccess() {
   noteAnswer("accessage", undefined);
   put("access", h("p", { class: "quiet" }, "Asking…"));
-  const { findings } = await call("access").catch((e) => ({ findings: [{ level: "warn", check: "unknown", text: e.message }] }));
+  const { findings } = await ask("access", "access").catch((e) => ({ findings: [{ level: "warn", check: "unknown", text: e.message }] }));
   const tones = { fail: "bad", warn: "warn", skip: "warn" };
   put("access", findings.map((f) => h("p", {}, h("b", { class: tones[f.level] ?? "" }, `${f.check}: `), f.remedy ? `${f.text}. To do: ${f.remedy}.` : `${f.text}.`)));
   noteAnswer("accessage", Date.now());
@@ -20,7 +41,7 @@ async function survey() {
   reached = [];
   noteAnswer("reachage", undefined);
   put("reachsay", "Asking…");
-  const { text, rows } = await call("survey", {}, "POST").catch((e) => ({ text: `They could not be asked: ${e.message}` }));
+  const { text, rows } = await ask("reach", "survey", {}, "POST").catch((e) => ({ text: `They could not be asked: ${e.message}` }));
   reached = rows?.filter((r) => r.rtt_seconds) ?? [];
   noteAnswer("reachage", Date.now());
   put("reachsay", text);
@@ -63,6 +84,5 @@ function surveyRow(r, i, rows) {
   return h("tr", {}, name, h("td", {}, `${r.active}`), h("td", {}, r.clock), r.rtt_seconds.map((t, j) => (i === j ? h("td") : trip(t * 1000))));
 }
 
-// TODO: After a new token, the refusal of the old one stays under a button until it is pressed again.
 $("ask").addEventListener("click", survey);
 $("compare").addEventListener("click", compareAccess);

@@ -10,7 +10,7 @@ import { drawServices, readService } from "./services.js";
 import { drawLeases } from "./leases.js";
 import { drawMaps, readEntries, readMaps } from "./maps.js";
 import { drawTimeline } from "./timeline.js";
-import { drawChecks, noteMembers } from "./checks.js";
+import { drawChecks, forgetRefusals, noteMembers } from "./checks.js";
 
 let overview; // the latest one
 let isLive = false;
@@ -41,6 +41,7 @@ function describeFailure() {
 
 async function refresh() {
   const began = Date.now(), next = await readOverview(), isFirst = next && !overview;
+  if (next && !isLive) forgetRefusals();
   if (next) noteMembers(next.members, began);
   if (next) await Promise.all([readMember(), readService()]); // otherwise they stay, like the rest of the page
   overview = next ?? overview;

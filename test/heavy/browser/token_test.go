@@ -44,9 +44,16 @@ func TestPageTellsARefusedTokenFromADeadAgent(t *testing.T) {
 	writeToken(t, dir, "read", nextToken)
 	b.asksForToken("The agent refuses the token", "it is wrong, or was revoked")
 	b.says("headline", "The agent refuses the token")
+	b.click("#ask")
+	b.says("reachsay", "They could not be asked")
+	b.click("#compare")
+	b.says("access", "unknown: ")
 
 	b.do(chromedp.KeyEvent(nextToken + kb.Enter))
 	b.says("headline", "This agent is alone")
+	for _, refusal := range []string{"could not be asked", "unknown: ", "Asked "} {
+		b.lacks("document.body.innerText", refusal)
+	}
 
 	agent.Kill()
 	b.says("headline", "The agent does not answer")
