@@ -123,5 +123,6 @@ addEventListener("hashchange", follow);
 takeToken();
 every(1000, refresh);
 every(5000, () => call("versions").catch(() => {})); // the next overview has them
-// TODO: If the token is revoked while the tab is hidden, the page behind the dialog still says "live".
-every(10000, async () => drawTab(await call("health").catch(readOverview)), true); // a hidden tab shows only its icon
+// A hidden tab shows only its icon. A failure may open the dialog, which stops all polling, so then
+// the whole page is drawn.
+every(10000, () => call("health").then(drawTab, refresh), true);

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -241,4 +242,22 @@ func TestPageTakesATokenInAnyScript(t *testing.T) {
 	b.fill("token", "\u200b“"+token+"”\u00a0")
 	b.do(chromedp.KeyEvent(kb.Enter))
 	b.says("headline", "This agent is alone")
+}
+
+func TestPageStopsLookingLiveWhileItIsHidden(t *testing.T) {
+	dir := t.TempDir()
+	_, endpoint := startWithTokens(t, dir)
+	b := newTab(t)
+	const hurry = `{ const plain = setTimeout; setTimeout = (task, ms, ...rest) => plain(task, ms / 20, ...rest); }`
+	_, err := chromedp.Call(b.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: hurry})
+	assert.Must(t, err)
+	b.do(chromedp.Navigate(endpoint + "/#token=" + readToken))
+	b.says("live", "live")
+	eval[bool](b, recordAnswers)
+	eval[bool](b, `Object.defineProperty(document, "hidden", { value: true }), true`)
+	b.has("[...answers]", "/api/v1/health 200")
+
+	writeToken(t, dir, "read", "the-next-token-of-a-reader")
+	b.asksForToken("The agent refuses the token", "it is wrong, or was revoked")
+	b.says("headline", "The agent refuses the token")
 }
