@@ -85,8 +85,6 @@ const maxShownTags = 32
 
 // shortTags returns a member's first tags, without the tags of services and drains, which the web
 // UI shows separately.
-//
-// TODO: The panel of a member has no way to show the rest of a tag above [escape.MaxShort] bytes.
 func shortTags(m selkie.Member, quote quoter) map[string]string {
 	tags := make(map[string]string)
 	for key, value := range m.Tags() {
@@ -97,6 +95,24 @@ func shortTags(m selkie.Member, quote quoter) map[string]string {
 		if len(tags) == maxShownTags {
 			break
 		}
+	}
+	return tags
+}
+
+// wholeTags returns the keys and values of a member's tags in full, or nil if [shortTags] leaves
+// nothing of them out.
+func wholeTags(m selkie.Member) [][2]string {
+	var tags [][2]string
+	isCut := false
+	for key, value := range m.Tags() {
+		if servicetag.IsReserved(key) {
+			continue
+		}
+		tags = append(tags, [2]string{escape.Visible(key), escape.Visible(value)})
+		isCut = isCut || max(len(key), len(value)) > escape.MaxShort
+	}
+	if !isCut && len(tags) <= maxShownTags {
+		return nil
 	}
 	return tags
 }

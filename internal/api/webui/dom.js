@@ -64,6 +64,7 @@ export const table = (titles, rows) => h("table", { class: "list" },
 
 const expanded = new Set(); // the lists whose button the user has pressed
 export const toggle = (list) => expanded.delete(list) || expanded.add(list);
+export const isExpanded = (list) => expanded.has(list);
 
 // firstOf returns the beginning of a long list, and a button that shows the rest. omitted is what the agent has left out.
 export function firstOf(list, all, most, omitted) {

@@ -1,6 +1,6 @@
 // This file draws the members, and the history of the one in the URL.
 
-import { $, byText, facts, h, outdated, put, quiet, shortVersion, tones } from "./dom.js";
+import { $, byText, facts, h, isExpanded, outdated, put, quiet, shortVersion, tones } from "./dom.js";
 import { askAgain } from "./agent.js";
 import { chosen, go, link } from "./route.js";
 import { closest, hasAll, termsOf } from "./search.js";
@@ -88,7 +88,9 @@ function drawChosen() {
   const offers = offersOf(m).map((o) => [["service ", link("services", o.name)], `${o.addr}, ${o.unusable ? `${o.avoided ? "avoided" : o.silent ? "kept" : "not usable"}: ${o.unusable}` : "usable"}`]);
   const leases = (overview.leases?.holders ?? []).filter((x) => x.member_addr === m.addr).map((x) => [`lease ${x.lease}`, x.held ? `held for ${x.held}` : "held"]);
   const version = m.version && h("p", { class: "version" }, shortVersion(`selkie ${m.version}`));
-  put("story", h("h3", {}, why.text), outdated(why), m.drained && h("p", {}, `It is ${m.drained}`), version, facts([...offers, ...leases, ...tagsOf(m)]),
+  const isWhole = Boolean(why.whole_tags) && isExpanded("tags"), tags = isWhole ? why.whole_tags : tagsOf(m);
+  const button = why.whole_tags && h("p", {}, h("button", { type: "button", "data-list": "tags", "aria-expanded": `${isWhole}` }, isWhole ? "Shorten the tags" : "Show the tags in full"));
+  put("story", h("h3", {}, why.text), outdated(why), m.drained && h("p", {}, `It is ${m.drained}`), version, button, facts([...offers, ...leases, ...tags]),
     why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));
 }
 

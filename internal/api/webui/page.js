@@ -102,7 +102,9 @@ async function follow() {
 }
 
 // itemsOf selects the items of each list that has a button.
-const itemsOf = { services: "#services .share", endpoints: "#endpoints tbody tr", holders: "#holders tbody tr", maps: "#maps li", lanes: ".lane" };
+const itemsOf = {
+  tags: "#story > dl dt", services: "#services .share", endpoints: "#endpoints tbody tr", holders: "#holders tbody tr", maps: "#maps li", lanes: ".lane",
+};
 
 // toggleList shows more or fewer items of a list. If new items push the button out of the window,
 // the first of them gets the focus, so that the reader stays in place.

@@ -143,3 +143,27 @@ func TestPageTellsATabFromItsEscape(t *testing.T) {
 	assert.Equal(t, "the cells", cells, []string{`a\tb` + "\ninvisible characters are escaped", "one\ttwo", `a\tb`, `one\ttwo`})
 	b.fits("tab")
 }
+
+func TestPageShowsTagsInFull(t *testing.T) {
+	b, c := newTab(t), newCluster(t)
+	c.start("long", "--tag", "note="+strings.Repeat("<b>word</b> ", 30)+"the end")
+	var tags []string
+	for i := range 40 {
+		tags = append(tags, "--tag", fmt.Sprintf("tag%02d=value", i))
+	}
+	c.start("many", tags...)
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	for _, member := range [][2]string{{"many", "tag39"}, {"long", "<b>word</b> the end"}} {
+		b.click("#grid [title^=" + member[0] + "]")
+		b.says("story", member[0]+" (")
+		b.lacks("document.body.innerText", member[1])
+		b.click("#story button")
+		b.says("story", member[1])
+		b.fits("tags-" + member[0])
+		b.click("#story button")
+		b.says("story", "Show the tags in full")
+	}
+	b.click("#grid .self")
+	b.says("story", "observer (")
+	b.lacks("document.body.innerText", "the tags")
+}
