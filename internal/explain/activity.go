@@ -29,7 +29,7 @@ type period struct {
 	subject
 	word      string // The word is failing, drained or outage.
 	name      string // The member had this name.
-	reason    string
+	reason    string // This is the latest reason.
 	from, end time.Time
 }
 
@@ -66,6 +66,8 @@ func (a *Activity) Note(now time.Time, m Member) {
 	for _, p := range is {
 		if !slices.ContainsFunc(was, p.continues) {
 			a.begin(p, now)
+		} else if ongoing := a.ongoing(p.subject); ongoing != nil {
+			ongoing.reason = p.reason
 		}
 	}
 	a.recount(before.Services, m.Services, now)
@@ -145,12 +147,19 @@ func (a *Activity) begin(p period, now time.Time) {
 }
 
 func (a *Activity) end(s subject, now time.Time) {
+	if p := a.ongoing(s); p != nil {
+		p.end = now
+	}
+}
+
+// ongoing returns the period of a subject that has not ended, or nil.
+func (a *Activity) ongoing(s subject) *period {
 	for i, p := range slices.Backward(a.periods) {
 		if p.subject == s && p.end.IsZero() {
-			a.periods[i].end = now
-			return
+			return &a.periods[i]
 		}
 	}
+	return nil
 }
 
 // A sequel is what has become of an endpoint since its failure or its drain ended.

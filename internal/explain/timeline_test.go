@@ -35,7 +35,7 @@ func TestOneTimelineHasMembersServicesDrainsAndLeases(t *testing.T) {
 
 	a.Note(second(2), offering(1, "timeout"))
 	a.Note(second(3), offering(1, "status 500"))
-	assert.Equal(t, "one failure", timelineOf(&h, &a, nil), []string{"service shop: failing (m1: timeout), 1 marks"})
+	assert.Equal(t, "one failure", timelineOf(&h, &a, nil), []string{"service shop: failing (m1: status 500), 1 marks"})
 
 	resting := offering(2, "drained: new kernel")
 	resting.Drained = "drained: new kernel"
@@ -54,10 +54,10 @@ func TestOneTimelineHasMembersServicesDrainsAndLeases(t *testing.T) {
 	a.Note(second(20), offering(2, ""))
 	a.Note(second(21), Member{Addr: "a1"})
 	assert.Equal(t, "afterwards", timelineOf(new(History), &a, nil), []string{
-		"service shop: withdrawn (m1: timeout), 2 marks", "drain m2: was drained (new kernel), 1 marks",
+		"service shop: withdrawn (m1: status 500), 2 marks", "drain m2: was drained (new kernel), 1 marks",
 	})
 	a.Note(second(22), Member{Addr: "a2"})
-	assert.Equal(t, "a service that is gone", timelineOf(new(History), &a, nil)[0], "service shop: not served (m1: timeout), 2 marks")
+	assert.Equal(t, "a service that is gone", timelineOf(new(History), &a, nil)[0], "service shop: not served (m1: status 500), 2 marks")
 	assert.Equal(t, "what is kept of forgotten members", len(a.members)+len(a.services), 0)
 }
 
