@@ -31,6 +31,7 @@ type period struct {
 	name      string // The member had this name.
 	reason    string // This is the latest reason.
 	from, end time.Time
+	Bounds
 }
 
 const (
@@ -57,20 +58,35 @@ func (a *Activity) Note(now time.Time, m Member) {
 	if m.Drained == "" && len(m.Services) == 0 {
 		delete(a.members, m.Addr)
 	}
+	// What the agent learns just after it has met a member may have happened long ago.
+	at := moment{now, m.State == alive && now.Sub(m.Since) < joinTime}
 	was, is := troublesOf(before), troublesOf(m)
 	for _, p := range was {
 		if !slices.ContainsFunc(is, p.continues) {
-			a.end(p.subject, now)
+			a.end(p.subject, at)
 		}
 	}
 	for _, p := range is {
 		if !slices.ContainsFunc(was, p.continues) {
-			a.begin(p, now)
+			p.BeganEarlier = p.word == failing && !before.serves(p.subject)
+			a.begin(p, at)
 		} else if ongoing := a.ongoing(p.subject); ongoing != nil {
 			ongoing.reason = p.reason
 		}
 	}
-	a.recount(before.Services, m.Services, now)
+	a.recount(before.Services, m.Services, at)
+}
+
+// A moment is when the agent has learnt of a change.
+type moment struct {
+	time    time.Time
+	isBound bool // The change may have happened long before.
+}
+
+// serves reports whether the member has an endpoint, and that is usable. Only then does the agent
+// see the beginning of its failure: the first check after a start may find an old one.
+func (m Member) serves(s subject) bool {
+	return slices.ContainsFunc(m.Services, func(o Offer) bool { return o.Name == s.service && o.Addr == s.endpoint && o.Unusable == "" })
 }
 
 // cloneOffers copies offers with their names and reasons. Those are substrings of a member's
@@ -109,7 +125,7 @@ func troublesOf(m Member) (all []period) {
 // recount replaces the offers of a member in the tallies. An outage begins when a service loses its
 // last usable endpoint, so a service that is only starting has no outage, and neither does a fully
 // drained one.
-func (a *Activity) recount(old, current []Offer, now time.Time) {
+func (a *Activity) recount(old, current []Offer, at moment) {
 	before := make(map[string]Tally)
 	add := func(offers []Offer, n int) {
 		for _, o := range offers {
@@ -126,9 +142,9 @@ func (a *Activity) recount(old, current []Offer, now time.Time) {
 	for name, was := range before {
 		switch is := a.services[name]; {
 		case is.isOut() && was.serving > 0:
-			a.begin(period{subject: subject{service: name}, word: outage}, now)
+			a.begin(period{subject: subject{service: name}, word: outage}, at)
 		case was.isOut() && !is.isOut():
-			a.end(subject{service: name}, now)
+			a.end(subject{service: name}, at)
 		}
 		if a.services[name].offered == 0 {
 			delete(a.services, name)
@@ -137,18 +153,20 @@ func (a *Activity) recount(old, current []Offer, now time.Time) {
 }
 
 // begin adds a period. To make room, it drops the oldest one that has ended, or else the oldest.
-func (a *Activity) begin(p period, now time.Time) {
+func (a *Activity) begin(p period, at moment) {
 	if len(a.periods) >= maxPeriods {
 		i := max(0, slices.IndexFunc(a.periods, func(p period) bool { return !p.end.IsZero() }))
 		a.periods = slices.Delete(a.periods, i, i+1)
 	}
-	p.from = now
+	p.from = at.time
+	p.BeganEarlier = p.BeganEarlier || at.isBound
 	a.periods = append(a.periods, p)
 }
 
-func (a *Activity) end(s subject, now time.Time) {
+func (a *Activity) end(s subject, at moment) {
 	if p := a.ongoing(s); p != nil {
-		p.end = now
+		p.end = at.time
+		p.EndedEarlier = at.isBound
 	}
 }
 

@@ -5,6 +5,7 @@
 package explain
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -101,6 +102,7 @@ type Episode struct {
 	Left        bool      `json:"left,omitempty"`
 	Gap         bool      `json:"gap,omitempty"` // this agent started after the beginning
 	Cause
+	Bounds // If the member was declared down, the beginning is the time of that.
 }
 
 func (e Episode) open() bool     { return e.End.IsZero() }
@@ -138,6 +140,39 @@ func (e *Episode) update(now time.Time, m Member) {
 		e.From = m.Since
 		e.Gap = true
 	}
+	// Only the record that has given the episode its time can tell whether that is a bound.
+	if !m.active() && !m.Since.IsZero() && m.Since.Sub(cmp.Or(e.Down, e.From)).Abs() <= time.Second {
+		e.BeganEarlier = m.BeganEarlier
+	}
+}
+
+// close ends the episode with a record of the member's return. If that happened before this agent
+// started, the start of the member's process is the best bound that there is.
+func (e *Episode) close(now, agentStart time.Time, m Member) {
+	e.End = now
+	e.Next = m.Generation
+	began := time.UnixMilli(int64(e.Next))
+	isSeen := e.newProcess() && !began.Before(agentStart) && !began.After(now)
+	e.EndedEarlier = e.Gap && !isSeen
+	// The other member's clock may be behind, so its time has to fit the known ones.
+	if e.EndedEarlier && e.newProcess() && began.Before(agentStart) && began.After(cmp.Or(e.Down, e.From)) {
+		e.End = began
+	}
+}
+
+// restart returns the episode of a member that has replaced an active generation of itself after
+// some earlier episodes. Just after its start, the agent knows that generation from its saved
+// state.
+func (h *History) restart(now time.Time, m Member, replaced uint64, earlier []Episode) Episode {
+	e := Episode{Name: m.Name, Generation: replaced, Gap: now.Sub(h.started) < joinTime}
+	if len(earlier) > 0 {
+		e.From = latest(earlier).End
+	}
+	e.close(now, h.started, m)
+	e.From = e.End
+	e.BeganEarlier = e.EndedEarlier
+	e.Gap = e.EndedEarlier
+	return e
 }
 
 // A History has the latest episodes of each member. The zero value is empty. Any goroutine may use it.
@@ -145,16 +180,18 @@ type History struct {
 	mu      sync.Mutex
 	byAddr  map[string][]Episode // oldest first; a slice is replaced, never changed
 	changes uint64
+	started time.Time // The first record, which is the agent's own, came at this time.
 }
 
 // Note takes the new record of a member. replaced is the generation of the active member that it
 // replaces, or 0. Note returns the judgement if the member is back after it was declared down.
 func (h *History) Note(now time.Time, m Member, replaced uint64) (judgement string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.started = cmp.Or(h.started, now)
 	if m.Self {
 		return ""
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	all := slices.Clone(h.byAddr[m.Addr])
 	switch last := len(all) - 1; {
 	case last >= 0 && all[last].open():
@@ -167,11 +204,12 @@ func (h *History) Note(now time.Time, m Member, replaced uint64) (judgement stri
 			h.set(m.Addr, all)
 			return ""
 		}
-		if e.End, e.Next = now, m.Generation; e.declared() {
+		e.close(now, h.started, m)
+		if e.declared() {
 			judgement = e.judge().Text
 		}
 	case replaced != 0:
-		all = append(all, Episode{Name: m.Name, Generation: replaced, From: now, End: now, Next: m.Generation})
+		all = append(all, h.restart(now, m, replaced, all))
 	case m.Cause == nil:
 		return ""
 	}

@@ -22,6 +22,9 @@ type savedEpisode struct {
 	Accusers    []string   `json:"accusers,omitempty"`
 	LastHeard   time.Time  `json:"last_heard,omitzero"`
 	Probe       savedProbe `json:"probe,omitzero"`
+
+	BeganEarlier bool `json:"began_earlier,omitempty"`
+	EndedEarlier bool `json:"ended_earlier,omitempty"`
 }
 
 type savedProbe struct {
@@ -36,6 +39,7 @@ func saveEpisode(e Episode) savedEpisode {
 		Name: e.Name, Generation: e.Generation, Incarnation: e.Incarnation,
 		From: e.From, Down: e.Down, End: e.End, Removed: e.Removed, Next: e.Next, Left: e.Left, Gap: e.Gap,
 		Proof: e.Proof, Accusers: e.Accusers, LastHeard: e.LastHeard, Probe: savedProbe(e.Probe),
+		BeganEarlier: e.BeganEarlier, EndedEarlier: e.EndedEarlier,
 	}
 }
 
@@ -43,7 +47,8 @@ func (s savedEpisode) episode() Episode {
 	return Episode{
 		Name: s.Name, Generation: s.Generation, Incarnation: s.Incarnation,
 		From: s.From, Down: s.Down, End: s.End, Removed: s.Removed, Next: s.Next, Left: s.Left, Gap: s.Gap,
-		Cause: Cause{Proof: s.Proof, Accusers: s.Accusers, LastHeard: s.LastHeard, Probe: Probe(s.Probe)},
+		Cause:  Cause{Proof: s.Proof, Accusers: s.Accusers, LastHeard: s.LastHeard, Probe: Probe(s.Probe)},
+		Bounds: Bounds{BeganEarlier: s.BeganEarlier, EndedEarlier: s.EndedEarlier},
 	}
 }
 

@@ -40,6 +40,8 @@ func (e Episode) cause() string {
 	switch {
 	case e.Left && !e.declared():
 		return "it left the cluster"
+	case e.Proof == "" && !e.declared() && e.End.Equal(e.From):
+		return "it took a new generation"
 	case e.Proof == "refused":
 		return "its machine refuses connections"
 	case e.Proof == "witnessed":
@@ -59,7 +61,7 @@ func (e Episode) judge() Judgement {
 		j.Text += " While it was listed as down, it was removed or its departure became known."
 		return j
 	case e.Left:
-		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", span(e.End.Sub(e.From)))}
+		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", e.length(e.From, e.End))}
 	case e.declared():
 		return e.judgeVerdict()
 	case e.open() && e.Proof == "refused":
@@ -85,7 +87,7 @@ func (e Episode) judgeVerdict() Judgement {
 	case e.open():
 		return Judgement{down, "Declared down, and not back. It is not known whether its process has ended."}
 	case e.wasFalse():
-		return Judgement{wrong, fmt.Sprintf("Wrongly declared down: the same process was back %s later. It was paused or cut off.", span(e.End.Sub(e.Down)))}
+		return Judgement{wrong, fmt.Sprintf("Wrongly declared down: the same process was back %s later. It was paused or cut off.", e.length(e.Down, e.End))}
 	case e.newProcess() && (refused || !e.Gap && !e.stillSent()):
 		return Judgement{right, fmt.Sprintf("Rightly declared down: that process did not answer again. A new one began at %s.", clock(time.UnixMilli(int64(e.Next))))}
 	}

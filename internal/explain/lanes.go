@@ -36,6 +36,7 @@ type Mark struct {
 	Down time.Time `json:"down,omitzero"`
 	End  time.Time `json:"end,omitzero"`
 	Text string    `json:"text,omitempty"`
+	Bounds
 }
 
 // A verdict is an episode in which the member at an address was declared down.
@@ -124,10 +125,15 @@ func (s *Scene) incidentLane(group []verdict) Lane {
 		}
 		if end := s.endAt(v.addr, *v.Episode); end.After(mark.End) {
 			mark.End = end
+			mark.EndedEarlier = v.EndedEarlier
 		}
+		mark.BeganEarlier = mark.BeganEarlier || v.BeganEarlier
 	}
-	l := Lane{Kind: LaneMember, Name: cmp.Or(tag, count(len(addrs), "member")), Clock: clock(mark.Down), at: group[n-1].Down}
+	l := Lane{Kind: LaneMember, Name: cmp.Or(tag, count(len(addrs), "member")), Clock: shortClock(mark.Down, mark.BeganEarlier), at: group[n-1].Down}
 	l.Text = fmt.Sprintf("%s were declared down within %s%s.", count(len(addrs), "member"), span(group[n-1].Down.Sub(mark.Down)), phrase)
+	if mark.BeganEarlier {
+		l.Text = fmt.Sprintf("%s were declared down at %s%s.", count(len(addrs), "member"), clockOrBound(group[n-1].Down, true), phrase)
+	}
 	switch {
 	case words[moved]*2 > n:
 		l.Word = moved
@@ -143,6 +149,7 @@ func (s *Scene) incidentLane(group []verdict) Lane {
 	}
 	if words[down]*2 > n {
 		l.Word, mark.End = down, time.Time{}
+		mark.EndedEarlier = false
 	}
 	mark.Word = l.Word
 	l.Marks = []Mark{mark}
@@ -153,10 +160,11 @@ func (s *Scene) memberLane(addr string) Lane {
 	all := s.episodes[addr]
 	last := latest(all)
 	l := Lane{Kind: LaneMember, Name: s.name(addr), Addr: addr, at: last.From, Judgement: s.judgeAt(addr, last), Cause: last.cause(), Evidence: s.evidence(last)}
+	l.Clock = shortClock(last.From, last.BeganEarlier)
 	l.Text += s.refusal(addr)
 	var flaps []time.Time
 	for _, e := range all {
-		l.Marks = append(l.Marks, Mark{Word: s.judgeAt(addr, e).Word, From: e.From, Down: e.Down, End: s.endAt(addr, e)})
+		l.Marks = append(l.Marks, Mark{Word: s.judgeAt(addr, e).Word, From: e.From, Down: e.Down, End: s.endAt(addr, e), Bounds: e.Bounds})
 		if !e.Left && s.now.Sub(e.From) < recent {
 			flaps = append(flaps, e.From)
 		}

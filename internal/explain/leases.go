@@ -93,7 +93,9 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 	last := tenures[len(tenures)-1]
 	l := Lane{Kind: LaneLease, Name: last.Lease}
 	for _, t := range tenures {
-		l.Marks = append(l.Marks, Mark{Word: "held", From: t.From, End: t.Until, Text: fmt.Sprintf("%s, for %s", t.Member, t.Length(now))})
+		mark := Mark{Word: "held", From: t.From, End: t.Until, Text: fmt.Sprintf("%s, for %s", t.Member, t.Length(now))}
+		mark.BeganEarlier = t.BeganEarlier
+		l.Marks = append(l.Marks, mark)
 	}
 	switch {
 	case last.Expired:

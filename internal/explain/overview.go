@@ -122,7 +122,7 @@ func (s *Scene) summary(verdicts []verdict) string {
 			wrongs++
 		}
 	}
-	text = fmt.Sprintf("%s · %s detected since %s", text, count(len(verdicts), "failure"), clock(verdicts[0].Down))
+	text = fmt.Sprintf("%s · %s detected since %s", text, count(len(verdicts), "failure"), clockOrBound(verdicts[0].Down, verdicts[0].BeganEarlier))
 	if wrongs > 0 {
 		text += ", including " + count(wrongs, "false alarm")
 	}

@@ -58,7 +58,7 @@ func (s *Scene) memberOf(p period) string { return cmp.Or(s.byAddr[p.member].Nam
 func (s *Scene) marks(periods []period) []Mark {
 	var outages, others []Mark
 	for _, p := range periods {
-		mark := Mark{Word: p.word, From: p.from, End: p.end, Text: "no usable endpoint"}
+		mark := Mark{Word: p.word, From: p.from, End: p.end, Bounds: p.Bounds, Text: "no usable endpoint"}
 		if p.word == outage {
 			outages = append(outages, mark)
 			continue
@@ -72,15 +72,16 @@ func (s *Scene) marks(periods []period) []Mark {
 func (s *Scene) drainLane(periods []period) Lane {
 	last := periods[len(periods)-1]
 	l := Lane{Kind: LaneDrain, Name: s.memberOf(last), Addr: last.member, Marks: s.marks(periods), at: last.from}
+	l.Clock = shortClock(last.from, last.BeganEarlier)
 	l.Word = drained
-	l.Text = fmt.Sprintf("It has been drained since %s.", clock(last.from))
+	l.Text = fmt.Sprintf("It has been drained since %s.", last.began())
 	l.Cause = cmp.Or(strings.TrimPrefix(strings.TrimPrefix(last.reason, drained), ": "), "no reason was given")
 	if last.reason != drained {
 		l.Evidence = "The reason: " + l.Cause
 	}
 	if !last.end.IsZero() {
 		l.Word = "was drained"
-		l.Text = fmt.Sprintf("It was drained at %s, for %s.", clock(last.from), span(last.end.Sub(last.from)))
+		l.Text = fmt.Sprintf("It was drained at %s, for %s.", last.began(), last.length(last.from, last.end))
 	}
 	return l
 }
@@ -119,12 +120,14 @@ func (s *Scene) describeEndpoint(p period) Judgement {
 	if next == recovered {
 		return Judgement{next.word, fmt.Sprintf("%s was not usable %s (%s).", subject, p.when(), p.reason)}
 	}
-	return Judgement{next.word, fmt.Sprintf("%s became unusable at %s (%s). Now %s.", subject, clock(p.from), p.reason, next.clause)}
+	return Judgement{next.word, fmt.Sprintf("%s became unusable at %s (%s). Now %s.", subject, p.began(), p.reason, next.clause)}
 }
 
 // serviceLane describes the latest troubles of a service.
 func (s *Scene) serviceLane(periods []period) Lane {
-	l := Lane{Kind: LaneService, Name: periods[0].service, Marks: s.marks(periods), at: periods[len(periods)-1].from}
+	last := periods[len(periods)-1]
+	l := Lane{Kind: LaneService, Name: last.service, Marks: s.marks(periods), at: last.from}
+	l.Clock = shortClock(last.from, last.BeganEarlier)
 	lastOutage, lastEndpoint := s.latestTroubles(periods)
 	l.Word = recovered.word
 	if p := lastEndpoint; p.word != "" {
@@ -141,7 +144,7 @@ func (s *Scene) serviceLane(periods []period) Lane {
 		l.Evidence = l.Text
 		l.Text = fmt.Sprintf("This agent has known no usable endpoint %s.", p.when())
 	case p.word == outage:
-		l.Cause = cmp.Or(l.Cause, "no usable endpoint for "+span(p.end.Sub(p.from)))
+		l.Cause = cmp.Or(l.Cause, "no usable endpoint for "+p.length(p.from, p.end))
 		l.Evidence = l.Text
 		l.Text = fmt.Sprintf("This agent knew no usable endpoint %s.", p.when())
 	}
@@ -150,7 +153,9 @@ func (s *Scene) serviceLane(periods []period) Lane {
 
 func (p period) when() string {
 	if p.end.IsZero() {
-		return "since " + clock(p.from)
+		return "since " + p.began()
 	}
-	return fmt.Sprintf("for %s from %s", span(p.end.Sub(p.from)), clock(p.from))
+	return fmt.Sprintf("for %s from %s", p.length(p.from, p.end), p.began())
 }
+
+func (p period) began() string { return clockOrBound(p.from, p.BeganEarlier) }

@@ -84,6 +84,8 @@ type Step struct {
 	Time  time.Time `json:"time"`
 	Clock string    `json:"clock"`
 	Text  string    `json:"text"`
+	// Earlier says that the step may have happened long before its time.
+	Earlier bool `json:"earlier,omitempty"`
 }
 
 // Why returns the history of the member with an address or a name, including its episodes at earlier addresses.
@@ -135,12 +137,11 @@ func (s *Scene) lasted(m Member) string {
 // wasMetLate reports whether an alive member had been running for some time when this agent first
 // listed it.
 func (s *Scene) wasMetLate(m Member) bool {
-	const joinTime = 5 * time.Second
 	if m.State != alive || m.Self || m.Since.Sub(time.UnixMilli(int64(m.Generation))) < joinTime {
 		return false
 	}
 	all := s.episodes[m.Addr]
-	return all == nil || m.Since.Sub(latest(all).End) > time.Second
+	return all == nil || latest(all).EndedEarlier || m.Since.Sub(latest(all).End) > time.Second
 }
 
 // accounts describes each suspicion, failure, departure or restart of the member at addr, the latest first.
@@ -173,25 +174,25 @@ func (s *Scene) find(member string) (addr string, ok bool) {
 // steps lists the events of e in chronological order. It omits the cause of a failure if j already states it.
 func (s *Scene) steps(e Episode, j Judgement) []Step {
 	steps := []Step{}
-	add := func(t time.Time, text string) {
+	add := func(t time.Time, isBound bool, text string) {
 		if !t.IsZero() {
-			steps = append(steps, Step{t, clock(t), text})
+			steps = append(steps, Step{t, shortClock(t, isBound), text, isBound})
 		}
 	}
-	add(e.LastHeard, "its last packet reached this agent")
-	add(e.Probe.Time, "this agent probed it "+e.Probe.paths())
+	add(e.LastHeard, false, "its last packet reached this agent")
+	add(e.Probe.Time, false, "this agent probed it "+e.Probe.paths())
 	verdict := "declared down"
 	if j.Word != down || e.Proof != "refused" {
 		verdict += ": " + e.cause()
 	}
 	if names := s.accusers(e); len(names) > 0 {
-		add(e.From, "suspected, first by "+names[0])
+		add(e.From, e.BeganEarlier, "suspected, first by "+names[0])
 		verdict += "; reported by " + list(names)
 	} else if e.Left && !e.declared() {
-		add(e.From, "it left the cluster")
+		add(e.From, e.BeganEarlier, "it left the cluster")
 	}
-	add(e.Down, verdict)
-	add(e.End, "it is back")
+	add(e.Down, e.BeganEarlier, verdict)
+	add(e.End, e.EndedEarlier, "it is back")
 	slices.SortStableFunc(steps, func(a, b Step) int { return a.Time.Compare(b.Time) })
 	return steps
 }
@@ -214,8 +215,11 @@ func (s *Scene) evidence(e Episode) string {
 	if e.Gap {
 		text = fmt.Sprintf("It has been known since %s.", clock(e.From))
 	}
+	if e.BeganEarlier {
+		text = fmt.Sprintf("That was at %s: this agent did not see it happen.", clockOrBound(e.From, true))
+	}
 	if len(names) > 0 {
-		text = fmt.Sprintf("Reported first by %s at %s", names[0], clock(e.From))
+		text = fmt.Sprintf("Reported first by %s at %s", names[0], clockOrBound(e.From, e.BeganEarlier))
 		if len(names) > 1 {
 			text += ", then by " + list(names[1:])
 		}
