@@ -52,8 +52,18 @@ type call struct {
 }
 
 func (b *batcher) do(ctx context.Context, leader roster.Peer, r wire.Request, u urgency) (wire.Reply, error) {
+	c := b.post(ctx, leader, r, u)
+	if err := await(ctx, c.done); err != nil {
+		return wire.Reply{}, err
+	}
+	return c.reply, c.err
+}
+
+// post adds a request without waiting for its reply. Requests for one leader are sent in order.
+func (b *batcher) post(ctx context.Context, leader roster.Peer, r wire.Request, u urgency) *call {
 	c := &call{ctx: ctx, leader: leader, request: r, done: make(chan struct{})}
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.waiting = append(b.waiting, c)
 	if u == urgent {
 		signal(b.hurry)
@@ -62,11 +72,14 @@ func (b *batcher) do(ctx context.Context, leader roster.Peer, r wire.Request, u 
 		b.isSending = true
 		go b.drain()
 	}
-	b.mu.Unlock()
-	if err := await(ctx, c.done); err != nil {
-		return wire.Reply{}, err
-	}
-	return c.reply, c.err
+	return c
+}
+
+// isBacklogged reports whether the next batch is full already.
+func (b *batcher) isBacklogged() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.waiting) >= b.size
 }
 
 func (b *batcher) drain() {
