@@ -7,8 +7,9 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// This file keeps machines whose servers cannot start from passing a lease between them. The voters
-// tend to choose the nearest standby, so a healthy but more distant one would wait for ever.
+// This file keeps machines whose servers do not become healthy from passing a lease between them at
+// a fixed pace. The voters' queue gives each a turn, but a start that needs longer than one turn
+// would never succeed, and a standby that is slow to answer would be passed over each time.
 
 const (
 	// setbackMargin gives the others time to take over, even if the turns are very short.
