@@ -33,7 +33,8 @@ func (m Member) instances() (all []instance) {
 		return nil
 	}
 	for name, s := range m.selectable() {
-		all = append(all, instance{name: name, addr: s.Addr, labels: s.Labels, token: s.Token, isHealthy: s.Failure == ""})
+		isHealthy := s.Failure == "" || servicetag.IsReplica(s.Failure) && name == servicetag.ReadLabel+"."+s.Name
+		all = append(all, instance{name: name, addr: s.Addr, labels: s.Labels, token: s.Token, isHealthy: isHealthy})
 	}
 	slices.SortStableFunc(all, func(a, b instance) int { return strings.Compare(a.name, b.name) })
 	return all

@@ -40,9 +40,9 @@ type Service struct {
 	Token uint64 `json:"token,omitempty"`
 	// Labels are the [selkie.Service.Labels] of the instance.
 	Labels string `json:"labels,omitempty"`
-	// OnlyFor has the labels, separated by commas, whose callers get an avoided offer all the same,
-	// because the instance that holds the service's lease lacks them. Only a list of all offers
-	// has it.
+	// OnlyFor has the labels, separated by commas, whose callers get an avoided offer or a standby
+	// all the same, because the instance that holds the service's lease lacks them. Only a list of
+	// all offers has it.
 	OnlyFor string `json:"only_for,omitempty"`
 }
 

@@ -21,11 +21,20 @@ func collectLabels(self selkie.Member, gauge gauging) {
 		for _, label := range append(strings.Split(s.Labels, ","), zone) {
 			if validLabel.MatchString(label) {
 				key := selector{s.Name, label}
-				usable[key] = usable[key] || self.Usable(s)
+				usable[key] = usable[key] || self.Usable(underLabel(s, label))
 			}
 		}
 	}
 	for key, isUsable := range usable {
 		gauge(metricLabelUsable, oneIf(isUsable), key.service, key.label)
 	}
+}
+
+// underLabel returns an instance as the callers of a label see it. A replica that waits for its
+// lease has a failure for all others.
+func underLabel(s selkie.Service, label string) selkie.Service {
+	if label == "ro" && strings.HasPrefix(s.Failure, "standby: serves ro: ") {
+		s.Failure = ""
+	}
+	return s
 }

@@ -42,7 +42,8 @@ this process is killed or stays suspended.
 
 With --service, a drain of the agent or the service moves the lease to a waiting standby. The
 command gets SIGTERM, and keeps the lease while it shuts down. It is evicted after 90 seconds.
-If the service fails its health check for a minute, the lease moves to a healthy standby too.
+If the service fails its health check or is unreachable for a minute, the lease moves too, to a
+healthy standby with the same labels.
 The command then gets SIGTERM, and SIGKILL within 0.8 TTL, unless it is shutting down already.
 
 To run a cron job on one of several machines, give each the same line with --try, and a --hold

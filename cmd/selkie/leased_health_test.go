@@ -100,6 +100,26 @@ func TestHealthAndDoctorCountAReplicaForItsLabelAlone(t *testing.T) {
 	}
 }
 
+func TestHealthAndDoctorNameALabelThatOnlyStandbysHave(t *testing.T) {
+	t.Parallel()
+	restarted := labelledWeb(80, "rw", "")
+	restarted.LeaseLabels = "rw"
+	for name, standby := range map[string]selkie.Service{
+		"its job waits":           labelledWeb(80, "rw", servicetag.WaitingStandby),
+		"its agent has restarted": restarted,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const lost = "rw.web has no usable endpoint"
+				health, findings := startOffering(t, []selkie.Service{leasedWeb("ro", "")}, []selkie.Service{standby}).judgements()
+				assert.Equal(t, "the health", health.Headline, lost)
+				assert.Equal(t, "the doctor's level", findings[0].Level, access.Warning)
+				assert.Equal(t, "the doctor's text", findings[0].Text, lost)
+			})
+		})
+	}
+}
+
 func TestServicesCallsAReplicaNoStandby(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -149,7 +149,7 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 		if hasOwnDrain && service == "" && s.MemberAddr == self.Member.Addr() {
 			drained = append(drained, s.Name)
 		}
-		waitsForLease := s.Reason == servicetag.ReadyStandby || s.Reason == servicetag.WaitingStandby
+		waitsForLease := servicetag.WaitsForLease(s.Reason)
 		return s.MemberAddr != self.Member.Addr() || waitsForLease || s.Name != service && (service != "" || hasOwnDrain)
 	})
 	if len(offers) == 0 && len(leased) > 0 { // This machine is a standby, so only the holder can serve.

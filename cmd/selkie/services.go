@@ -113,6 +113,8 @@ func (a *app) printServices(offers []client.Service, withStatus bool) error {
 		switch {
 		case s.Stale:
 			status = "stale: " + s.Reason
+		case s.OnlyFor != "" && !s.Usable:
+			status = escape.Line(s.Reason)
 		case s.OnlyFor != "":
 			status = "usable " + escape.Line(s.Reason)
 		case s.Avoided:

@@ -16,7 +16,7 @@ type LabelTally struct {
 type labelState int
 
 const (
-	labelResting labelState = iota // The instances are drained, on standby or not checked yet.
+	labelResting labelState = iota // The instances are drained, idle by their checks or not checked yet.
 	labelLost
 	labelServing
 )
@@ -38,6 +38,9 @@ func (t *LabelTally) Add(o Offer) {
 			t.labels = make(map[string]labelState)
 		}
 		t.labels[name] = max(t.labels[name], state)
+	}
+	for name := range strings.FieldsSeq(o.Withheld) {
+		t.labels[name] = max(t.labels[name], labelLost)
 	}
 	for name := range strings.FieldsSeq(o.OnlyFor) {
 		t.labels[name] = labelServing

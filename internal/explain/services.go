@@ -31,7 +31,10 @@ type Offer struct {
 	Labelled string `json:"-"`
 	// OnlyFor has those of Labelled whose callers get the offer although a lease keeps it from the
 	// callers of the whole service.
-	OnlyFor  string   `json:"-"`
+	OnlyFor string `json:"-"`
+	// Withheld has the labels of an offer that waits for its lease, in the form of Labelled. It has
+	// no zone, because a zone with only standbys is normal.
+	Withheld string   `json:"-"`
 	Handover Handover `json:"-"`
 	// Superseded says that the offer is healthy, but that its service has had a higher token.
 	Superseded bool `json:"-"`

@@ -47,22 +47,25 @@ func services(e *Evidence) []Finding {
 			labels.Add(offer)
 		}
 		kind := tally.Kind(knowsCluster)
+		lost := labels.Lost(knowsCluster)
 		unusable := slices.DeleteFunc(slices.Clone(same), func(o client.Service) bool { return o.Reason == "" })
 		// An endpoint that is drained, down or starting deserves a line even if the service is
 		// healthy.
 		if len(unusable) == len(same) || slices.ContainsFunc(unusable, func(o client.Service) bool { return !describe.IsSetAside(o) }) {
 			reasons := cli.ListSome(unusable, func(o client.Service) string { return o.Member + " (" + o.Reason + ")" })
 			text := fmt.Sprintf("%s has %d of %d endpoints usable: %s", same[0].Name, len(same)-len(unusable), len(same), reasons)
-			if lost := labels.Lost(knowsCluster); len(lost) > 0 {
+			if len(lost) > 0 {
 				text += "; " + explain.NoEndpoint(lost)
 			}
 			c := cmp.Or(kind, concern.ServiceFailing).With(text)
 			c.Remedy = cmp.Or(e.handoverRemedy(same, offers), e.supersededRemedy(same, members), c.Remedy)
 			if lease := e.leaseOfFailing(same, members); lease != "" {
-				c.Remedy = "mend the holder's server, or wait for the failover, which needs a healthy standby; " +
+				c.Remedy = "mend the holder's server, or wait for the failover, which needs a healthy standby with the holder's labels; " +
 					"'selkie leader evict " + lease + "' moves the lease at once"
 			}
 			concerns = append(concerns, c)
+		} else if len(lost) > 0 {
+			concerns = append(concerns, concern.LabelLost.With(explain.NoEndpoint(lost)))
 		}
 	}
 	slices.SortStableFunc(concerns, func(a, b concern.Concern) int { return b.Level.Rank() - a.Level.Rank() })
@@ -73,7 +76,9 @@ func services(e *Evidence) []Finding {
 			Remedy: "run 'selkie services --all'",
 		})
 	}
-	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable || servicetag.IsStandby(s.Reason) })
+	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool {
+		return s.OnlyFor == "" && (!s.Usable || servicetag.IsStandby(s.Reason))
+	})
 	return access.OrFine(found, "%s usable", cli.CountOf(len(usable), "endpoint is", "endpoints are"))
 }
 

@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/leader"
 )
@@ -27,14 +29,14 @@ func TestStandbySaysWhyItsLabelGetsNoCalls(t *testing.T) {
 		hasCheck, fails          bool
 		want                     string
 	}{
-		"a replica":               {holder: "rw.db", standby: "ro.db", want: explained},
-		"a replica with a check":  {holder: "rw.db", standby: "ro.db", hasCheck: true, want: explained},
+		"another label":           {holder: "rw.db", standby: "backup.db", want: explained},
 		"the option failover":     {holder: "rw.db", standby: "ro.db", hasCheck: true, options: "db.failover=10s", want: explained},
 		"a replaced primary":      {holder: "ro.db", standby: "rw.db", want: explained},
 		"the label of the holder": {holder: "rw.db", standby: "rw.db", want: "[a ]"},
 		"no label":                {holder: "rw.db", standby: "db", want: "[a ]"},
-		"a failing check":         {holder: "rw.db", standby: "ro.db", hasCheck: true, fails: true},
-		"a job starts the server": {holder: "rw.db", standby: "ro.db", hasCheck: true, fails: true, options: "db.standby=true"},
+		"a failing check":         {holder: "rw.db", standby: "backup.db", hasCheck: true, fails: true, want: explained},
+		"a failing replica":       {holder: "rw.db", standby: "ro.db", hasCheck: true, fails: true, want: "[b timeout]"},
+		"a job starts the server": {holder: "rw.db", standby: "ro.db", hasCheck: true, fails: true, options: "db.standby=true", want: "[b standby: timeout]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
@@ -72,6 +74,10 @@ func TestReplicaKeepsItsLabelAndServesItsOwnServiceAfterATakeover(t *testing.T) 
 		assert.Equal(t, "the holder", a.endpoints(), "b")
 		assert.Equal(t, "the label of the new holder", a.listed("ro.db", false), "[b ]")
 		assert.Equal(t, "the label of the former holder", a.listed("rw.db", false), "")
+
+		contend(t, a.leaseRig, primary)
+		time.Sleep(time.Second)
+		clitest.WantTexts(t, b.get("/api/v1/health"), "rw.db has no usable endpoint")
 	})
 }
 
@@ -121,5 +127,120 @@ func TestFormerPrimaryServesAsAReplicaUnderANewLabel(t *testing.T) {
 		b.restartStandby("ro.db")
 		assert.Equal(t, "the replicas", a.listed("ro.db", false), "[b ]")
 		assert.Equal(t, "the primary", a.listed("rw.db", false), "[a ]")
+	})
+}
+
+func TestWaitingReplicaGetsOnlyTheReads(t *testing.T) {
+	for _, holder := range []string{"rw.db", "db"} {
+		t.Run(holder, func(t *testing.T) {
+			withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
+				a.Offer(t, holder+"=5432", "db=exec=true", "")
+				b.Offer(t, "ro.db=5432", "db=exec=true", "")
+				a.hold()
+				contend(t, b.leaseRig, primary)
+				time.Sleep(5 * time.Second)
+				assert.Equal(t, "the replicas", a.listed("ro.db", false), "[b ]")
+				assert.Equal(t, "the endpoints of the service", a.endpoints(), "a")
+				clitest.WantTexts(t, a.get("/api/v1/services?all=true"), `"only_for":"ro"`)
+				clitest.WantTexts(t, a.get("/api/v1/health"), `"health":"ok"`)
+				clitest.WantTexts(t, b.get("/metrics"), `selkie_service_label_usable{label="ro",service="db"} 1`)
+
+				a.Fails.Store(true)
+				time.Sleep(10 * time.Second)
+				assert.Equal(t, "the replicas beside a failing holder", a.listed("ro.db", false), "[b ]")
+				assert.Equal(t, "the endpoints beside a failing holder", a.endpoints(), "")
+
+				b.Fails.Store(true)
+				time.Sleep(10 * time.Second)
+				assert.Equal(t, "the replicas that fail", a.listed("ro.db", false), "")
+			})
+		})
+	}
+}
+
+func TestReplicaGetsNoOtherCallsBetweenTwoHolders(t *testing.T) {
+	withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
+		a.Offer(t, "rw.db=5432", "", "")
+		b.Offer(t, "ro.v2.db=5432", "", "")
+		claim := a.take("db")
+		_, err := b.API.AcquireClaim(t.Context(), b.claim(), 0)
+		assert.Equal(t, "the replica is refused", err != nil, true)
+		assert.Must(t, a.API.ReleaseClaim(t.Context(), claim))
+		time.Sleep(time.Second)
+		assert.Equal(t, "the replicas", a.listed("ro.db", false), "[b ]")
+		assert.Equal(t, "its other label", a.listed("v2.db", false), "")
+		assert.Equal(t, "the endpoints of the service", a.endpoints(), "")
+
+		a.take("db")
+		b.restartStandby("ro.v2.db")
+		assert.Equal(t, "the replicas after a restart", a.listed("ro.db", false), "[b ]")
+		assert.Equal(t, "its other label after a restart", a.listed("v2.db", false), "")
+	})
+}
+
+func TestFormerHolderGetsNoReadsWhileItWaits(t *testing.T) {
+	for _, heldAs := range []string{"ro.db", "rw.db", "db"} {
+		t.Run(heldAs, func(t *testing.T) {
+			withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
+				a.Offer(t, "rw.db=5432", "", "")
+				b.Offer(t, heldAs+"=5432", "", "")
+				assert.Must(t, b.API.ReleaseClaim(t.Context(), b.take("db")))
+				a.take("db")
+				time.Sleep(time.Second)
+				assert.Equal(t, "the replicas", a.listed("ro.db", false), "")
+
+				b.restartStandby("ro.db")
+				contend(t, b.leaseRig, primary)
+				time.Sleep(time.Second)
+				assert.Equal(t, "the offers after a restart", a.listed("ro.db", true), "[b "+servicetag.WaitingStandby+"]")
+			})
+		})
+	}
+}
+
+func TestFailingHolderGivesWayOnlyToAStandbyWithItsLabels(t *testing.T) {
+	for name, c := range map[string]struct{ holder, standby, options, failure string }{
+		"a replica":           {"rw.db", "ro.db", "", ""},
+		"no label":            {"rw.db", "db", "", ""},
+		"one of two labels":   {"rw.v1.db", "rw.db", "", ""},
+		"more labels":         {"rw.db", "rw.v1.db", "", failedForAMinute},
+		"a holder without":    {"db", "ro.db", "", failedForAMinute},
+		"a promoted replica":  {"ro.db", "rw.db", "", failedForAMinute},
+		"the option failover": {"rw.db", "ro.db", "db.failover=10s", failedForTenSeconds},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.standby != "ro.db" {
+				long.Only(t)
+			}
+			withCheckedMachines(t, "", func(t *testing.T, a, b *checkedMachine) {
+				a.Offer(t, c.holder+"=5432", "db=exec=true", c.options)
+				b.Offer(t, c.standby+"=5432", "db=exec=true", c.options)
+				a.hold()
+				contend(t, b.leaseRig, primary)
+				a.Fails.Store(true)
+				a.wantAfter(75*time.Second, c.failure != "", c.failure)
+			})
+		})
+	}
+}
+
+func TestFailoverPrefersAStandbyWithTheLabelsToANearerOne(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	withLeaseRigs(t, "abc", oneVoter, func(t *testing.T, rigs []*leaseRig) {
+		var machines []*checkedMachine
+		for i, instance := range []string{"rw.db", "ro.db", "rw.db"} {
+			rigs[i].Offer(t, instance+"=5432", "db=exec=true", "")
+			machines = append(machines, &checkedMachine{leaseRig: rigs[i], t: t})
+		}
+		a, b, c := machines[0], machines[1], machines[2]
+		a.AwaitGrants(t)
+		a.runJob(false, c.lag)
+		turnsOfReplica := b.runJob(true, func() {})
+		c.runJob(true, func() {})
+		time.Sleep(80 * time.Second)
+		assert.Equal(t, "the primary", a.listed("rw.db", false), "[c ]")
+		assert.Equal(t, "the replicas", a.listed("ro.db", false), "[b ]")
+		assert.Equal(t, "the turns of the replica", turnsOfReplica.Load(), int64(0))
 	})
 }

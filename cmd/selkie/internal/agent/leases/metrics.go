@@ -22,7 +22,7 @@ var (
 )
 
 var metricFailovers = prometheus.NewDesc("selkie_lease_failovers_total",
-	"Holders at this agent that were told to give way to a standby because of a health check.", nil, nil)
+	"Holders at this agent that were told to give way to a standby because of a health check or an unreachable server.", nil, nil)
 
 var leaseProblemKinds = []selkie.ProblemKind{
 	leader.ProblemNoMajority, leader.ProblemVoterMissing, leader.ProblemNotFounded,

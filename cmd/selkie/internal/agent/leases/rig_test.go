@@ -31,6 +31,7 @@ type leaseRig struct {
 	node     *selkie.Node
 	services *services.Manager
 	leases   *Service
+	kernel   fakeKernel
 }
 
 // A setup has the settings about leases that all agents of a test share.
@@ -71,7 +72,7 @@ func withLeaseRigs(t *testing.T, names string, with setup, test func(*testing.T,
 
 func (r *leaseRig) start(t *testing.T, group leader.Config) {
 	t.Helper()
-	r.services = services.New(services.Config{StandbyDir: r.dir, RunCheck: r.Check, Log: r.Logger()})
+	r.services = services.New(services.Config{StandbyDir: r.dir, RunCheck: r.Check, Ports: &r.kernel, Log: r.Logger()})
 	t.Cleanup(r.services.Close)
 	r.services.Attach(r.node)
 	r.leases = New(r.services, r.Logger())

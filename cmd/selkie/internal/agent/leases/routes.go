@@ -130,6 +130,7 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 	isNew := false
 	switch {
 	case err == nil:
+		l.services.NoteGrant(c.services)
 		granted, isNew = l.local.renew(c, grant, func() bool { return l.offerLease(ctx, name, grant, req.Graceful) })
 	case errors.Is(err, leader.ErrEvicted):
 		if !req.Graceful {

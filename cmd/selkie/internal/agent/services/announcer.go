@@ -45,6 +45,7 @@ type announcer struct {
 	isPartial bool // Some services did not fit into the tags.
 
 	unreachable map[instanceKey]string // It says why callers cannot connect to an instance.
+	listening   map[instanceKey]bool   // Callers are known to reach the servers of these instances.
 }
 
 // A source is where services come from. If several sources have the same instance, the first wins,
@@ -122,22 +123,30 @@ func (a *announcer) update(from source, services []selkie.Service) (isWhole bool
 	return !a.isPartial
 }
 
-// setUnreachable replaces the failures of the instances to which callers cannot connect. Each
+// setPorts replaces the findings of the watcher. Each failure says why callers cannot connect, and
 // applies unless its instance has another failure.
-func (a *announcer) setUnreachable(failures map[instanceKey]string) {
+func (a *announcer) setPorts(failures map[instanceKey]string, listening map[instanceKey]bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !maps.Equal(failures, a.unreachable) {
+	if !maps.Equal(failures, a.unreachable) || !maps.Equal(listening, a.listening) {
 		a.unreachable = failures
+		a.listening = listening
 		a.publishWhatFits()
 	}
 }
 
-// instances returns the instances of all sources. One that is in several appears for each.
+// portFailures returns why callers cannot connect to some instances. The map never changes.
+func (a *announcer) portFailures() map[instanceKey]string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unreachable
+}
+
+// instances returns those of all sources and marks. One that is in several sources appears for each.
 func (a *announcer) instances() (all []instanceKey) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, s := range slices.Concat(a.sources[:]...) {
+	for _, s := range append(slices.Concat(a.sources[:]...), a.onlyMarked()...) {
 		all = append(all, keyOf(s))
 	}
 	return all
@@ -236,42 +245,6 @@ func (a *announcer) ownAmong(claimed []selkie.Service) (found []selkie.Service) 
 	return found
 }
 
-// A standbyMark is a reason to announce a standby, which is otherwise left out. It gets no calls
-// either way.
-type standbyMark uint8
-
-const (
-	isReady      standbyMark = iota // The standby could replace a failing holder.
-	hasOwnLabels                    // The standby has a label that the holder lacks.
-)
-
-type markKey struct {
-	instance instanceKey
-	mark     standbyMark
-}
-
-// replaceMarked replaces the instances to which one waiting request gives a mark.
-func (a *announcer) replaceMarked(mark standbyMark, before, after []selkie.Service) {
-	if slices.Equal(before, after) {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, s := range after {
-		a.marks[markKey{keyOf(s), mark}]++
-	}
-	for _, s := range before {
-		a.marks[markKey{keyOf(s), mark}]--
-	}
-	maps.DeleteFunc(a.marks, func(_ markKey, count int) bool { return count == 0 })
-	a.publishWhatFits()
-}
-
-// shows reports whether an instance has a mark, and callers could connect to it.
-func (a *announcer) shows(s selkie.Service, mark standbyMark) bool {
-	return a.marks[markKey{keyOf(s), mark}] > 0 && a.unreachable[keyOf(s)] == ""
-}
-
 func (a *announcer) checkOffered(name string) error {
 	if !slices.Contains(a.claimed, name) && !slices.ContainsFunc(slices.Concat(a.sources[:]...), func(s selkie.Service) bool { return s.Name == name }) {
 		return server.Conflict(fmt.Errorf("this agent has no configured or registered service %s", name))
@@ -343,21 +316,20 @@ func (a *announcer) merged() (all []selkie.Service) {
 			held[keyOf(s)] = s
 		}
 	}
-	for i, s := range slices.Concat(a.sources[:]...) {
+	offered := slices.Concat(a.sources[:]...)
+	for i, s := range slices.Concat(offered, a.onlyMarked()) {
 		s.Token = held[keyOf(s)].Token
 		if isConfigured := i < len(a.sources[configured]); isConfigured && s.Token != 0 {
 			s.Failure = strings.TrimPrefix(s.Failure, servicetag.StandbyPrefix) // A holder is no standby.
 		}
 		s.Failure = cmp.Or(held[keyOf(s)].Failure, s.Failure)
-		switch bound := a.bindings[keyOf(s)]; {
+		switch bound, status := a.bindings[keyOf(s)], a.standbyStatus(s); {
 		case s.Token != 0:
 		case bound == alwaysRuns && s.Failure != "" && s.Failure != notChecked:
 			s.Failure = servicetag.UnfitPrefix + s.Failure // It gets no calls, but every member can show it.
-		case a.shows(s, isReady):
-			s.Failure = servicetag.ReadyStandby
-		case a.shows(s, hasOwnLabels) && s.Failure == "":
-			s.Failure = servicetag.WaitingStandby
-		case bound != unbound || a.followers[keyOf(s)]:
+		case status != "":
+			s.Failure = status
+		case bound != unbound || a.followers[keyOf(s)] || i >= len(offered):
 			continue
 		default:
 			s.LeaseLabels = a.standbys.leaseLabels(s)

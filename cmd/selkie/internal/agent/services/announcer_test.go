@@ -33,6 +33,6 @@ func TestAStandbyThatCallersCannotReachIsNotReady(t *testing.T) {
 	a.replaceMarked(isReady, nil, db)
 	assert.Equal(t, "the announced failure", a.services()[0].Failure, servicetag.ReadyStandby)
 
-	a.setUnreachable(map[instanceKey]string{keyOf(db[0]): "listens only on loopback"})
+	a.setPorts(map[instanceKey]string{keyOf(db[0]): "listens only on loopback"}, nil)
 	assert.Equal(t, "the announced instances", len(a.services()), 0)
 }

@@ -22,9 +22,13 @@ func (m *Manager) NoteClaim(claimed []selkie.Service) (hidesService bool) {
 	}
 	hidesService = m.announcer.follow(claimed)
 	m.set.noteClaim(claimed)
-	m.announcer.standbys.remember(m.announcer.ownAmong(claimed))
+	m.announcer.remember(claimed, requested)
 	return hidesService
 }
+
+// NoteGrant takes a grant or a renewal, before its holder learns of it. The instances that it names
+// are no replicas from then on, because the job may promote their servers.
+func (m *Manager) NoteGrant(claimed []selkie.Service) { m.announcer.remember(claimed, obtained) }
 
 // Obstacle returns why a request should leave its lease to others, or nil. The error is
 // [ErrDrained], or wraps [ErrUnfit].
@@ -65,7 +69,8 @@ func (f Findings) ShouldGiveWay() bool { return f != Findings{} }
 func (m *Manager) JudgeHolder(claimed []selkie.Service, granted time.Time) Findings {
 	m.set.noteHolder(claimed, granted)
 	m.set.noteStandbys(claimed, m.hasReadyStandby)
-	return Findings{IsDrained: m.isDrained(claimed), Overdue: m.set.overdue(claimed, granted)}
+	overdue := cmp.Or(m.set.overdue(claimed, granted), m.unreachableOverdue(claimed, granted))
+	return Findings{IsDrained: m.isDrained(claimed), Overdue: overdue}
 }
 
 // OfferLeased replaces the services of the leases that are held through this agent.

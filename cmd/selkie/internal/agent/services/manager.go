@@ -39,6 +39,7 @@ type Manager struct {
 	set            *serviceSet
 	registry       *registry
 	ports          *portWatcher
+	outages        portOutages
 	drainer        *drainer
 	serviceDrainer *serviceDrainer
 	node           *selkie.Node // node is nil until Attach.

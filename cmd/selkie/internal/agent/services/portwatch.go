@@ -100,7 +100,9 @@ func (w *portWatcher) look(ctx context.Context, self netip.Addr) (mustRepeat boo
 	}
 	w.isBlind = err != nil
 	failures := make(map[instanceKey]string)
+	listening := make(map[instanceKey]bool)
 	for key, history := range next {
+		listening[key] = history.HasListened && history.Fault == ports.None && !w.isBlind
 		if history.Fault != ports.None {
 			failures[key] = history.Fault.Failure()
 		}
@@ -109,7 +111,7 @@ func (w *portWatcher) look(ctx context.Context, self netip.Addr) (mustRepeat boo
 		}
 	}
 	w.histories = next
-	w.announcer.setUnreachable(failures)
+	w.announcer.setPorts(failures, listening)
 	w.file.save(w.listeners())
 	return len(servers) > 0
 }

@@ -18,6 +18,9 @@ type Saved struct {
 	Labels     string  `json:"labels,omitempty"`
 	// HasListened says that the port is known to have had a server.
 	HasListened bool `json:"has_listened,omitempty"`
+	// IsReplica says, in the file standbys, that the instance has never held a lease, and has the
+	// label ro beside Labels.
+	IsReplica bool `json:"is_replica,omitempty"`
 }
 
 // SavedOf returns the saved form of an instance. ttl is zero unless it was registered.

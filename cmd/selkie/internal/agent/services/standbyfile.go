@@ -21,6 +21,10 @@ import (
 // its job asks for the lease. It announces the remembered labels as [selkie.Service.LeaseLabels],
 // so that another member's lease hides them meanwhile. The instance itself is still announced,
 // because its service may have ceased to follow a lease.
+//
+// The file also says which instances are replicas, whose label ro is not hidden. An instance must
+// have had that label since its first request, and never a lease. So whatever release 0.12 has
+// written is no replica, and that release drops the mark, because it finds a label missing.
 
 const (
 	standbyFileName = "standbys"
@@ -30,15 +34,24 @@ const (
 	standbyDiskTime = time.Second / 2
 )
 
-// A standbyFile has the labelled instances that requests for leases have named, also in earlier
-// runs of the agent. It is safe for concurrent use.
+// A savedStandby is what is remembered of one instance.
+type savedStandby struct {
+	key       instanceKey
+	hidden    string // These labels are left to the holder.
+	isReplica bool
+}
+
+// A standbyFile has the instances that have contended for a lease with labels, or have held one,
+// also in earlier runs of the agent. It is safe for concurrent use.
 type standbyFile struct {
 	path string // Nothing is saved if path is empty.
 	log  *slog.Logger
+	// isLost says that the file could not be read, so any instance may have held a lease.
+	isLost bool
 
 	mu        sync.Mutex
-	instances []selkie.Service // The latest change comes last.
-	isUnsaved bool             // No write that is running or has succeeded has the latest change.
+	instances []savedStandby // The latest change comes last.
+	isUnsaved bool           // No write that is running or has succeeded has the latest change.
 	isWriting bool
 	hasFailed bool // The latest write has failed, which has been logged.
 }
@@ -52,6 +65,7 @@ func openStandbyFile(dir string, log *slog.Logger) *standbyFile {
 	f.path = filepath.Join(dir, standbyFileName)
 	err := f.load()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+		f.isLost = true
 		log.Warn("the labels that have followed a lease are lost, so they get calls until their jobs start", "error", err)
 	}
 	return f
@@ -64,34 +78,57 @@ func (f *standbyFile) load() error {
 	}
 	for _, saved := range all {
 		if s, ok := saved.Service(); ok {
-			f.instances = append(f.instances, s)
+			f.instances = append(f.instances, savedStandby{key: keyOf(s), hidden: s.Labels, isReplica: saved.IsReplica})
 		}
 	}
 	return nil
 }
 
-// leaseLabels returns those of an instance's labels that it had at its latest request for a lease.
+// leaseLabels returns those of an instance's labels that it had at its latest request for a lease,
+// without the one that it serves as a replica.
 func (f *standbyFile) leaseLabels(s selkie.Service) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	remembered := strings.Split(f.labelsOf(keyOf(s)), ",")
+	saved, _ := f.find(keyOf(s))
+	remembered := strings.Split(saved.hidden, ",")
 	isNew := func(label string) bool { return !slices.Contains(remembered, label) }
 	return strings.Join(slices.DeleteFunc(strings.Split(s.Labels, ","), isNew), ",")
 }
 
-func (f *standbyFile) labelsOf(key instanceKey) string {
+// isReplica reports whether an instance may serve the label ro while it waits for its lease. None
+// may unless a grant would be remembered.
+func (f *standbyFile) isReplica(s selkie.Service) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	saved, _ := f.find(keyOf(s))
+	return saved.isReplica && hasLabel(s, servicetag.ReadLabel) && f.path != "" && !f.hasFailed
+}
+
+func hasLabel(s selkie.Service, label string) bool {
+	return slices.Contains(strings.Split(s.Labels, ","), label)
+}
+
+func (f *standbyFile) find(key instanceKey) (_ savedStandby, isKnown bool) {
 	for _, s := range f.instances {
-		if keyOf(s) == key {
-			return s.Labels
+		if s.key == key {
+			return s, true
 		}
 	}
-	return ""
+	return savedStandby{}, false
 }
+
+// A leaseStep is how far a request for a lease has come.
+type leaseStep uint8
+
+const (
+	requested leaseStep = iota
+	obtained
+)
 
 // remember replaces the labels of some instances, and saves any change. It waits for the disk only
 // briefly, so that a hung one costs no lease. The next call repeats a write that has failed.
-func (f *standbyFile) remember(instances []selkie.Service) {
-	if !f.update(instances) {
+func (f *standbyFile) remember(instances []selkie.Service, step leaseStep) {
+	if !f.update(instances, step) {
 		return
 	}
 	done := make(chan struct{})
@@ -106,17 +143,21 @@ func (f *standbyFile) remember(instances []selkie.Service) {
 }
 
 // update changes the list in memory, and reports whether the caller must call save.
-func (f *standbyFile) update(instances []selkie.Service) (mustSave bool) {
+func (f *standbyFile) update(instances []selkie.Service, step leaseStep) (mustSave bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range instances {
-		if f.labelsOf(keyOf(s)) == s.Labels {
+		old, isKnown := f.find(keyOf(s))
+		if !isKnown && s.Labels == "" && step == requested {
 			continue
 		}
-		f.instances = slices.DeleteFunc(f.instances, func(old selkie.Service) bool { return keyOf(old) == keyOf(s) })
-		if s.Labels != "" {
-			f.instances = append(f.instances, s)
+		hasNeverHeld := step == requested && (old.isReplica || !isKnown && !f.isLost)
+		next := savedStandbyOf(s, hasNeverHeld)
+		if next == old {
+			continue
 		}
+		f.instances = slices.DeleteFunc(f.instances, func(other savedStandby) bool { return other == old })
+		f.instances = append(f.instances, next)
 		f.isUnsaved = true
 	}
 	f.instances = f.instances[max(0, len(f.instances)-maxStandbys):]
@@ -125,6 +166,14 @@ func (f *standbyFile) update(instances []selkie.Service) (mustSave bool) {
 	}
 	f.isWriting = true
 	return true
+}
+
+func savedStandbyOf(s selkie.Service, hasNeverHeld bool) savedStandby {
+	if !hasNeverHeld || !hasLabel(s, servicetag.ReadLabel) {
+		return savedStandby{key: keyOf(s), hidden: s.Labels}
+	}
+	hidden := slices.DeleteFunc(strings.Split(s.Labels, ","), func(label string) bool { return label == servicetag.ReadLabel })
+	return savedStandby{key: keyOf(s), hidden: strings.Join(hidden, ","), isReplica: true}
 }
 
 // save writes the file until it has the latest change, or a write fails.
@@ -150,10 +199,10 @@ func (f *standbyFile) save() {
 	}
 }
 
-func (f *standbyFile) write(instances []selkie.Service) error {
+func (f *standbyFile) write(instances []savedStandby) error {
 	all := make([]Saved, len(instances))
 	for i, s := range instances {
-		all[i] = Saved{Name: s.Name, Addr: servicetag.Format(s.Addr, ""), Labels: s.Labels}
+		all[i] = Saved{Name: s.key.name, Addr: servicetag.Format(s.key.addr, ""), Labels: s.hidden, IsReplica: s.isReplica}
 	}
 	return writeInstances(f.path, all)
 }

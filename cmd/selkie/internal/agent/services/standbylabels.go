@@ -5,15 +5,26 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// This file finds the standbys whose labels lose an endpoint, so that every member can say why.
-//
-// Such a standby must get no calls. Labels stay with their machines, so a replica ro.db beside the
-// holder rw.db looks just like a replaced primary rw.db beside the holder ro.db.
-//
-// TODO: Let a request for a lease name the labels of the holder's role, as in --service rw.db=5432.
-// A standby could then serve its other labels.
+// This file compares the labels of a standby with those of the holder. Labels stay with their
+// machines, and do not move with a lease.
+
+// hasHoldersLabels reports whether the claimed instances have all labels of their holders, whose
+// callers a failover would otherwise leave without an endpoint. Reads need no holder.
+func (m *Manager) hasHoldersLabels(claimed []selkie.Service) bool {
+	own := m.announcer.ownAmong(claimed)
+	for _, c := range claimed {
+		for _, label := range insight.Of(m.node).Fence(c.Name).Leased() {
+			hasIt := func(s selkie.Service) bool { return s.Name == c.Name && hasLabel(s, label) }
+			if label != "" && label != servicetag.ReadLabel && !slices.ContainsFunc(own, hasIt) {
+				return false
+			}
+		}
+	}
+	return true
+}
 
 // withOwnLabels returns the claimed instances with a label that their holder lacks. While a service
 // has no holder, it returns those of before.
