@@ -64,23 +64,33 @@ type backlog struct {
 
 func (b *backlog) hasCaughtUp() bool { return len(b.failed) == 0 && !b.lacksSnapshot }
 
-// oldestOf returns the first failed event about a member, or nil.
-func (b *backlog) oldestOf(addr string) *memberEvent {
-	i := slices.IndexFunc(b.failed, func(e *memberEvent) bool { return e.Addr == addr })
+// isSameMember reports whether two events must stay in order. A member that is replaced keeps its
+// name.
+func isSameMember(a, b server.Event) bool {
+	return a.Addr == b.Addr || (a.Name != "" && a.Name == b.Name)
+}
+
+// oldestOf returns the first failed event about the member of an event, or nil.
+func (b *backlog) oldestOf(other server.Event) *memberEvent {
+	i := slices.IndexFunc(b.failed, func(e *memberEvent) bool { return isSameMember(e.Event, other) })
 	if i < 0 {
 		return nil
 	}
 	return b.failed[i]
 }
 
+// isFollowed reports whether another failed event about its member comes after one.
+func (b *backlog) isFollowed(e *memberEvent) bool {
+	later := b.failed[slices.Index(b.failed, e)+1:]
+	return slices.ContainsFunc(later, func(other *memberEvent) bool { return isSameMember(e.Event, other.Event) })
+}
+
 // next returns the event whose retry is due first, or nil. It is the oldest of its member.
 func (b *backlog) next() (first *memberEvent) {
-	seen := make(map[string]bool)
 	for _, e := range b.failed {
-		if !seen[e.Addr] && (first == nil || e.due.Before(first.due)) {
+		if (first == nil || e.due.Before(first.due)) && b.oldestOf(e.Event) == e {
 			first = e
 		}
-		seen[e.Addr] = true
 	}
 	return first
 }
@@ -104,7 +114,7 @@ func (b *backlog) noteEvent(now time.Time, e *memberEvent, result runResult) {
 			b.needSnapshot(now)
 		}
 	case result == runSucceeded:
-		for older := b.oldestOf(e.Addr); older != nil; older = b.oldestOf(e.Addr) {
+		for older := b.oldestOf(e.Event); older != nil; older = b.oldestOf(e.Event) {
 			b.giveUp(now, older) // It must not follow the later event.
 		}
 		if b.lacksSnapshot {

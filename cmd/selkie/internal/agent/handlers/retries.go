@@ -20,7 +20,7 @@ func (h *hook) serveInOrder(ctx context.Context, e server.Event, serve runner) {
 		serve(ctx, e)
 		return
 	}
-	for older := h.oldestFailed(e.Addr); older != nil; older = h.oldestFailed(e.Addr) {
+	for older := h.oldestFailed(e); older != nil; older = h.oldestFailed(e) {
 		if h.attempt(ctx, older, serve) != runSucceeded {
 			break
 		}
@@ -28,10 +28,10 @@ func (h *hook) serveInOrder(ctx context.Context, e server.Event, serve runner) {
 	h.attempt(ctx, &memberEvent{Event: e}, serve)
 }
 
-func (h *hook) oldestFailed(addr string) *memberEvent {
+func (h *hook) oldestFailed(e server.Event) *memberEvent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.backlog.oldestOf(addr)
+	return h.backlog.oldestOf(e)
 }
 
 func (h *hook) attempt(ctx context.Context, e *memberEvent, serve runner) runResult {
@@ -49,13 +49,17 @@ func (h *hook) noteSnapshot(result runResult) {
 }
 
 // retryDue runs the command for a failed event whose pause has ended, and reports whether there was
-// one.
+// one. An outdated event is given up instead, unless a later one will correct it.
 func (h *hook) retryDue(ctx context.Context, serve runner) bool {
 	h.mu.Lock()
 	e := h.backlog.next()
 	isDue := e != nil && !e.due.After(time.Now())
+	isGivenUp := isDue && !h.backlog.isFollowed(e) && h.isOutdated(e.Event)
+	if isGivenUp {
+		h.backlog.giveUp(time.Now(), e)
+	}
 	h.mu.Unlock()
-	if isDue {
+	if isDue && !isGivenUp {
 		h.attempt(ctx, e, serve)
 	}
 	return isDue

@@ -9,8 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // A script returns the result of a run for a kind of event at some second.
@@ -136,4 +140,50 @@ func TestTheBacklogIsLimited(t *testing.T) {
 	}
 	assert.Equal(t, "the failed events", len(b.failed), maxFailedEvents)
 	assert.Equal(t, "a snapshot is due", b.claimSnapshot(now), true)
+}
+
+// With one handler that adds members and another that removes them, neither sees all events.
+func TestARetryUndoesNoLaterChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		node := nodetest.Start(t, network, parttest.Addr(0))
+		start := func(host int) *selkie.Node {
+			other := nodetest.Start(t, network, parttest.Addr(host), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Name = "web" })
+			time.Sleep(time.Second)
+			return other
+		}
+		events := server.NewEventLog()
+		heard := make(chan server.Event, 100)
+		events.Listen(func(e server.Event) { heard <- e })
+		go events.Follow(node, slog.New(slog.DiscardHandler))
+		events.Await()
+		failFor := func(kind string) (retry func() (hasRun bool)) {
+			e := <-heard
+			for e.Kind != kind || e.Name != "web" {
+				e = <-heard
+			}
+			assert.Equal(t, "a fresh "+kind+" is outdated", isOutdated(node, e), false)
+			h := newHook(kind+":true", slog.New(slog.DiscardHandler), noEnv)
+			h.isOutdated = func(e server.Event) bool { return isOutdated(node, e) }
+			h.serveInOrder(t.Context(), e, func(context.Context, server.Event) runResult { return runFailed })
+			return func() (hasRun bool) {
+				time.Sleep(firstRetryPause)
+				h.retryDue(t.Context(), func(context.Context, server.Event) runResult {
+					hasRun = true
+					return runSucceeded
+				})
+				return hasRun
+			}
+		}
+		first := start(1)
+		retryUp := failFor("up")
+		assert.Must(t, first.Leave(t.Context()))
+		time.Sleep(time.Second)
+		assert.Equal(t, "a member that has left is added", retryUp(), false)
+
+		retryLeft := failFor("left")
+		start(2)
+		assert.Equal(t, "its replacement is removed", retryLeft(), false)
+		assert.Equal(t, "its replacement is added", failFor("up")(), true)
+	})
 }

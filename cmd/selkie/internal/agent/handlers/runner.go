@@ -49,6 +49,7 @@ func New(cfg Config) *Runner {
 	for _, command := range cfg.OnEvent {
 		h := newHook(command, cfg.Log, cfg.Env)
 		h.isInformed = func() bool { return mayActOn(internals.Report(), started) }
+		h.isOutdated = func(e server.Event) bool { return isOutdated(cfg.Node, e) }
 		h.isPrivate = cfg.IsPrivate
 		h.useSnapshots(snapshotsOf(cfg.Node))
 		r.hooks = append(r.hooks, h)
