@@ -17,6 +17,7 @@ type bench struct {
 	t           *testing.T
 	server      Server
 	answer      Answer
+	udpAnswer   Answer
 	connections int
 	hasLocalnet bool
 	history     History
@@ -24,13 +25,15 @@ type bench struct {
 
 func newBench(t *testing.T, ip string) *bench {
 	t.Helper()
-	return &bench{t: t, server: Server{Addr: netip.AddrPortFrom(netip.MustParseAddr(ip), 80)}, answer: Refused}
+	return &bench{t: t, server: Server{Addr: netip.AddrPortFrom(netip.MustParseAddr(ip), 80)}, answer: Refused, udpAnswer: Refused}
 }
 
 func (b *bench) Connect(context.Context, netip.AddrPort) Answer {
 	b.connections++
 	return b.answer
 }
+
+func (b *bench) Send(context.Context, netip.AddrPort) Answer { return b.udpAnswer }
 
 func (b *bench) MayLeadToLoopback(netip.Addr) bool { return b.hasLocalnet }
 
@@ -155,6 +158,10 @@ func TestUDPServerIsWithheldWhileItIsDead(t *testing.T) {
 		b.look("udp/0.0.0.0", None)
 		b.look("", None)
 		b.look("", Stopped)
+		b.udpAnswer = Unknown // It has moved into a container.
+		for range 10 {
+			b.look("", None)
+		}
 		b.look("udp/0.0.0.0", None)
 	})
 }

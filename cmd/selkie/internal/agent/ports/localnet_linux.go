@@ -11,9 +11,10 @@ import (
 )
 
 // MayLeadToLoopback implements [System]. A rule of the firewall can do so only with the setting
-// route_localnet.
+// route_localnet, and only by tracking connections. The setting alone says little, because the pods
+// of Kubernetes inherit it from their nodes.
 func (Kernel) MayLeadToLoopback(ip netip.Addr) bool {
-	if !ip.Unmap().Is4() {
+	if !ip.Unmap().Is4() || !isNonzero("/proc/sys/net/netfilter/nf_conntrack_count") {
 		return false
 	}
 	interfaces, _ := localaddr.This().Interfaces(localaddr.WithNames) // The setting for all of them remains.
@@ -23,6 +24,10 @@ func (Kernel) MayLeadToLoopback(ip netip.Addr) bool {
 }
 
 func routesLocalnet(device string) bool {
-	setting, err := os.ReadFile(filepath.Join("/proc/sys/net/ipv4/conf", device, "route_localnet"))
-	return err == nil && strings.TrimSpace(string(setting)) != "0"
+	return isNonzero(filepath.Join("/proc/sys/net/ipv4/conf", device, "route_localnet"))
+}
+
+func isNonzero(path string) bool {
+	number, err := os.ReadFile(filepath.Clean(path))
+	return err == nil && strings.TrimSpace(string(number)) != "0"
 }

@@ -3,6 +3,7 @@ package ports
 import (
 	"context"
 	"errors"
+	"net"
 	"net/netip"
 	"syscall"
 	"time"
@@ -17,6 +18,8 @@ type System interface {
 	Sockets(wanted map[uint16]bool) (Table, error)
 	// Connect opens a TCP connection and closes it, if the address is one of this machine.
 	Connect(ctx context.Context, to netip.AddrPort) Answer
+	// Send sends an empty datagram. The answer is never [Accepted], because a server need not reply.
+	Send(ctx context.Context, to netip.AddrPort) Answer
 	// MayLeadToLoopback reports whether the machine is set up to pass the callers of an address on
 	// to loopback. A test connection need not take that way.
 	MayLeadToLoopback(ip netip.Addr) bool
@@ -55,4 +58,24 @@ func (Kernel) Connect(ctx context.Context, to netip.AddrPort) Answer {
 	}
 	conn.Close()
 	return Accepted
+}
+
+// Send implements [System].
+func (Kernel) Send(ctx context.Context, to netip.AddrPort) Answer {
+	conn, err := new(net.Dialer).DialContext(ctx, "udp", to.String())
+	if err != nil {
+		return Unknown
+	}
+	defer conn.Close()
+	err = conn.SetDeadline(time.Now().Add(connectTimeout))
+	if err == nil {
+		_, err = conn.Write(nil)
+	}
+	if err == nil {
+		_, err = conn.Read(make([]byte, 1))
+	}
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return Refused
+	}
+	return Unknown
 }

@@ -56,7 +56,7 @@ func newPortWatcher(a *announcer, checked func() map[instanceKey]bool, cfg Confi
 	}
 	for _, saved := range w.file.saved {
 		if s, ok := saved.Service(); ok {
-			w.inherit(keyOf(s), saved.HasListened)
+			w.inherit(keyOf(s), saved)
 		}
 	}
 	return w
@@ -120,8 +120,8 @@ func (w *portWatcher) look(ctx context.Context, self netip.Addr) (mustRepeat boo
 // the programs that name them.
 func (w *portWatcher) listeners() (all []Saved) {
 	for _, s := range w.announcer.servicesOf(configured) {
-		if w.histories[keyOf(s)].HasListened {
-			all = append(all, Saved{Name: s.Name, Addr: servicetag.Format(s.Addr, ""), HasListened: true})
+		if h := w.histories[keyOf(s)]; h.HasListened {
+			all = append(all, Saved{Name: s.Name, Addr: servicetag.Format(s.Addr, ""), HasListened: true, IsUDP: h.IsUDP})
 		}
 	}
 	slices.SortFunc(all, func(a, b Saved) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Addr, b.Addr)) })
@@ -154,7 +154,7 @@ func (w *portWatcher) judge(ctx context.Context, servers map[instanceKey]ports.S
 	wanted := make(map[uint16]bool)
 	for key, server := range servers {
 		wanted[server.Addr.Port()] = true
-		next[key] = ports.History{HasListened: w.histories[key].HasListened}
+		next[key] = ports.History{HasListened: w.histories[key].HasListened, IsUDP: w.histories[key].IsUDP}
 	}
 	sockets, err := w.system.Sockets(wanted)
 	if err != nil {
@@ -188,18 +188,19 @@ func (w *portWatcher) logChange(name string, at netip.AddrPort, h ports.History)
 	}
 }
 
-// hasListened reports whether an instance is known to have had a server.
-func (w *portWatcher) hasListened(key instanceKey) bool {
+func (w *portWatcher) historyOf(key instanceKey) ports.History {
 	w.looking.Lock()
 	defer w.looking.Unlock()
-	return w.histories[key].HasListened
+	return w.histories[key]
 }
 
 // inherit takes what the process before a restart knew. It must precede the first look.
-func (w *portWatcher) inherit(key instanceKey, hasListened bool) {
+func (w *portWatcher) inherit(key instanceKey, saved Saved) {
 	w.looking.Lock()
 	defer w.looking.Unlock()
-	w.histories[key] = ports.History{HasListened: hasListened || w.histories[key].HasListened}
+	if saved.HasListened {
+		w.histories[key] = ports.History{HasListened: true, IsUDP: saved.IsUDP}
+	}
 }
 
 func (w *portWatcher) close() {

@@ -50,6 +50,8 @@ func (k *fakeKernel) Sockets(map[uint16]bool) (ports.Table, error) {
 
 func (*fakeKernel) Connect(context.Context, netip.AddrPort) ports.Answer { return ports.Refused }
 
+func (*fakeKernel) Send(context.Context, netip.AddrPort) ports.Answer { return ports.Refused }
+
 func (*fakeKernel) MayLeadToLoopback(netip.Addr) bool { return false }
 
 // queriesIn returns how often the kernel is asked in some time from now.

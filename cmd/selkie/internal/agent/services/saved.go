@@ -18,6 +18,8 @@ type Saved struct {
 	Labels     string  `json:"labels,omitempty"`
 	// HasListened says that the port is known to have had a server.
 	HasListened bool `json:"has_listened,omitempty"`
+	// IsUDP says that this server has had only a UDP socket.
+	IsUDP bool `json:"is_udp,omitempty"`
 	// IsReplica says, in the file standbys, that the instance has never held a lease, and has the
 	// label ro beside Labels.
 	IsReplica bool `json:"is_replica,omitempty"`
@@ -52,7 +54,9 @@ func (m *Manager) Save() (ofSettings, ofRegistry []Saved) {
 func (m *Manager) withPorts(all []Saved) []Saved {
 	for i, saved := range all {
 		if s, ok := saved.Service(); ok {
-			all[i].HasListened = m.ports.hasListened(keyOf(s))
+			history := m.ports.historyOf(keyOf(s))
+			all[i].HasListened = history.HasListened
+			all[i].IsUDP = history.IsUDP
 		}
 	}
 	return all
@@ -64,7 +68,7 @@ func (m *Manager) Inherit(ofSettings []Saved) {
 	for _, saved := range ofSettings {
 		if s, ok := saved.Service(); ok {
 			m.set.inherit(s)
-			m.ports.inherit(keyOf(s), saved.HasListened)
+			m.ports.inherit(keyOf(s), saved)
 		}
 	}
 }
@@ -74,7 +78,7 @@ func (m *Manager) Inherit(ofSettings []Saved) {
 func (m *Manager) Restore(ofRegistry []Saved) {
 	for _, saved := range ofRegistry {
 		if s, ok := saved.Service(); ok {
-			m.ports.inherit(keyOf(s), saved.HasListened)
+			m.ports.inherit(keyOf(s), saved)
 			if err := m.registry.register(s, min(time.Duration(saved.TTLSeconds*float64(time.Second)), api.MaxTTL)); err != nil {
 				m.log.Warn("an instance from before the restart is not registered again", "service", s.Name, "error", err)
 			}
