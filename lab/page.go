@@ -177,7 +177,7 @@ func (z *zoned) describeMaps(query url.Values) any {
 	}
 	offset, _ := strconv.Atoi(query.Get("offset")) // Without one, it is 0.
 	return sentences.PageOfMap(query.Get("name"), sorted, sentences.MapQuery{
-		Find: query.Get("find"), Offset: offset, Whole: query.Get("whole"),
+		Find: query["find"], Offset: offset, Whole: query.Get("whole"),
 	})
 }
 
