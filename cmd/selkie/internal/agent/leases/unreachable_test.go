@@ -41,6 +41,8 @@ func (k *fakeKernel) Sockets(map[uint16]bool) (ports.Table, error) {
 
 func (*fakeKernel) Connect(context.Context, netip.AddrPort) ports.Answer { return ports.Refused }
 
+func (*fakeKernel) Send(context.Context, netip.AddrPort) ports.Answer { return ports.Refused }
+
 func (*fakeKernel) MayLeadToLoopback(netip.Addr) bool { return false }
 
 // startServers gives both machines the same settings, and lets the first hold the lease beside the
