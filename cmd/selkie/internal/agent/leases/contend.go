@@ -109,7 +109,7 @@ func (l *leaseRoutes) contend(ctx context.Context, c leaseClaim) (leader.Grant, 
 			}
 		}()
 	}
-	return l.group.AcquireFor(ctx, c.lease, c.holder, c.ttl)
+	return l.acquire(ctx, c)
 }
 
 // explainEviction adds the health check to the error of a holder that a failover has evicted.

@@ -65,7 +65,7 @@ func (s *Service) Routes(maxRequests int, serving func() *server.Server) server.
 		"POST /api/v1/leader/evict":       server.WithBody(maxLeaseRequest, l.postEvict),
 		"GET /api/v1/leases":              l.getHolders,
 		"GET /api/v1/leases/{name...}":    l.getHolder,
-		"POST /api/v1/leases/{name...}":   withLeaseName(l.postLease),
+		"POST /api/v1/leases/{name...}":   l.serveLease,
 		"DELETE /api/v1/leases/{name...}": withLeaseName(l.deleteLease),
 	}
 	if s.group == nil {
@@ -100,19 +100,28 @@ type leaseClaim struct {
 	ttl           time.Duration
 	services      []selkie.Service
 	waits         bool // The request waits for the lease.
+	asksAgain     bool // Its client repeats it at once when told that the lease has become free.
 	// abandoned has the highest tokens of the services, where no running member offered them before
 	// the voters were asked. If the voters then renew this lease, it has had no later holder, so
 	// any higher token among them is that of another lease.
 	abandoned map[string]uint64
 }
 
-func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.AcquireRequest) (any, error) {
+func (l *leaseRoutes) serveLease(w http.ResponseWriter, r *http.Request) {
+	asksAgain := r.Header.Get(api.AskAgainHeader) == "true"
+	withLeaseName(func(ctx context.Context, name string, req api.AcquireRequest) (any, error) {
+		return l.postLease(ctx, name, req, asksAgain)
+	})(w, r)
+}
+
+func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.AcquireRequest, asksAgain bool) (any, error) {
 	c := leaseClaim{
-		lease:    name,
-		holder:   withSecret(req.Holder, req.Secret),
-		ttl:      time.Duration(req.TTLSeconds * float64(time.Second)),
-		services: servicesOf(req),
-		waits:    req.Wait,
+		lease:     name,
+		holder:    withSecret(req.Holder, req.Secret),
+		ttl:       time.Duration(req.TTLSeconds * float64(time.Second)),
+		services:  servicesOf(req),
+		waits:     req.Wait,
+		asksAgain: asksAgain,
 	}
 	if err := cmp.Or(checkHolderName(c.holder), checkLeaseName(c.lease)); err != nil {
 		return nil, server.WithStatus(http.StatusBadRequest, "%w", err)
@@ -183,6 +192,14 @@ func (l *leaseRoutes) wait(ctx context.Context, c leaseClaim, limit time.Duratio
 	if len(c.services) > 0 {
 		return l.acquireWhenAble(ctx, c)
 	}
+	return l.acquire(ctx, c)
+}
+
+// acquire waits for a lease. Where it can, it lets the client show that it is still running.
+func (l *leaseRoutes) acquire(ctx context.Context, c leaseClaim) (leader.Grant, error) {
+	if c.asksAgain {
+		return l.group.AcquireOrWait(ctx, c.lease, c.holder, c.ttl)
+	}
 	return l.group.AcquireFor(ctx, c.lease, c.holder, c.ttl)
 }
 
@@ -218,6 +235,8 @@ func leaseError(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, leader.ErrFreed):
+		return api.ErrAskAgain
 	case errors.Is(err, selkie.ErrClosed):
 		return server.WithStatus(http.StatusServiceUnavailable, "the agent is shutting down")
 	case errors.Is(err, leader.ErrInvalid):
