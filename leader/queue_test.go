@@ -76,7 +76,7 @@ func TestAContenderKeepsItsPlaceFromCallToCall(t *testing.T) {
 		},
 		"release 0.12, which does not say how long it has waited": func(ctx context.Context, g *Group) error {
 			r := wire.Request{Op: wire.OpAcquire, Lease: "job", Holder: "patient", TTL: wire.MinTTL}
-			_, err := g.client.acquire(ctx, r, func(answer) {})
+			_, err := g.client.acquire(ctx, r, takeIt, func(answer) {})
 			return err
 		},
 	} {

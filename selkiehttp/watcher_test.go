@@ -141,10 +141,11 @@ func (calls openCalls) wantEnded(t *testing.T) {
 	}
 }
 
-// awaitState returns as soon as the caller holds a server to be in a state.
+// awaitState returns as soon as the caller holds a server to be in a state. A caller that is cut
+// off from eight servers can take over two minutes to declare one down.
 func awaitState(t *testing.T, f *farm.Farm, m *farm.Machine, want selkie.State) {
 	t.Helper()
-	for range 1200 {
+	for range 3000 {
 		if member, _ := f.Caller.Node.Member(m.Gossip.LocalAddr()); member.State == want {
 			return
 		}

@@ -190,6 +190,7 @@ func TestKeyOrdersEndpointsAndOwnersAsInTheLibrary(t *testing.T) {
 		for _, n := range nodes[1:] {
 			assert.Must(t, n.Offer(nodetest.Web))
 		}
+		nodes[0].Owners("", 1) // The first call adds a tag, which the answers below have.
 		time.Sleep(5 * time.Second)
 		node, s := nodes[0], New(nodes[0], Config{})
 		set, err := node.Resolve(t.Context(), "web")
