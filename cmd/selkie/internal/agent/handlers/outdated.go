@@ -24,6 +24,6 @@ func isOutdated(node *selkie.Node, e server.Event) bool {
 	case then.State.Active():
 		return !isActive
 	}
-	successor, isNamed := node.MemberNamed(e.Name)
-	return isActive || (e.Name != "" && isNamed && successor.State.Active())
+	successor, hasMoved := node.MovedTo(now)
+	return isActive || (hasMoved && successor.State.Active())
 }

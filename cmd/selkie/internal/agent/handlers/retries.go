@@ -59,7 +59,9 @@ func (h *hook) retryDue(ctx context.Context, serve runner) bool {
 		h.backlog.giveUp(time.Now(), e)
 	}
 	h.mu.Unlock()
-	if isDue && !isGivenUp {
+	if isGivenUp {
+		h.log.Warn("event command is not retried, because the member has changed since", "command", h.command, "event", e.Kind, "member", e.Addr)
+	} else if isDue {
 		h.attempt(ctx, e, serve)
 	}
 	return isDue

@@ -185,5 +185,9 @@ func TestARetryUndoesNoLaterChange(t *testing.T) {
 		start(2)
 		assert.Equal(t, "its replacement is removed", retryLeft(), false)
 		assert.Equal(t, "its replacement is added", failFor("up")(), true)
+
+		assert.Must(t, start(3).Leave(t.Context()))
+		time.Sleep(time.Second)
+		assert.Equal(t, "one of two namesakes is removed", failFor("left")(), true)
 	})
 }
