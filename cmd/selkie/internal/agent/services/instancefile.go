@@ -2,8 +2,11 @@ package services
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"syscall"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/durable"
@@ -11,11 +14,15 @@ import (
 
 // This file reads and writes the lists of instances in the agent's directory.
 
+// readInstances returns none if the file or its directory does not exist.
 func readInstances(path string) ([]Saved, error) {
 	if safefile.IsStream(path) { // Reading a pipe could block forever.
 		return nil, fmt.Errorf("%s is a pipe or a device: %w", path, durable.ErrDamaged)
 	}
 	text, err := durable.Load(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}

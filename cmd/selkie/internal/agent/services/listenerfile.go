@@ -1,13 +1,10 @@
 package services
 
 import (
-	"errors"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"syscall"
 )
 
 // This file remembers which configured instances have had a server, so that a dead one stays
@@ -35,7 +32,7 @@ func openListenerFile(dir string, log *slog.Logger) *listenerFile {
 	f.path = filepath.Join(dir, listenerFileName)
 	var err error
 	f.saved, err = readInstances(f.path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+	if err != nil {
 		log.Warn("it is no longer known which servers have listened, so dead ones are listed", "error", err)
 	}
 	return f

@@ -1,14 +1,11 @@
 package services
 
 import (
-	"errors"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -64,7 +61,7 @@ func openStandbyFile(dir string, log *slog.Logger) *standbyFile {
 	}
 	f.path = filepath.Join(dir, standbyFileName)
 	err := f.load()
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+	if err != nil {
 		f.isLost = true
 		log.Warn("the labels that have followed a lease are lost, so they get calls until their jobs start", "error", err)
 	}
