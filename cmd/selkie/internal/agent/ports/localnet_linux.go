@@ -17,8 +17,11 @@ func (Kernel) MayLeadToLoopback(ip netip.Addr) bool {
 	if !ip.Unmap().Is4() || !isNonzero("/proc/sys/net/netfilter/nf_conntrack_count") {
 		return false
 	}
-	interfaces, _ := localaddr.This().Interfaces(localaddr.WithNames) // The setting for all of them remains.
-	return routesLocalnet("all") || slices.ContainsFunc(interfaces, func(i localaddr.Interface) bool {
+	if routesLocalnet("all") {
+		return true
+	}
+	interfaces, _ := localaddr.This().Interfaces(localaddr.WithNames) // Without them, no rule is known.
+	return slices.ContainsFunc(interfaces, func(i localaddr.Interface) bool {
 		return slices.Contains(i.Addrs, ip.Unmap()) && routesLocalnet(i.Name)
 	})
 }
