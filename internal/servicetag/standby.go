@@ -11,10 +11,13 @@ const (
 	// ListeningStandby is that of an instance that could replace a holder to which callers cannot
 	// connect. It says nothing about a health check.
 	ListeningStandby = StandbyPrefix + "listens for calls"
+	// SuitedStandby is that of an instance that has the holder's labels, beside one that lacks them.
+	SuitedStandby = StandbyPrefix + "has the holder's labels, and goes first"
 	// WaitingStandby is that of an instance with a label that the holder lacks. It explains why the
 	// callers of that label do not get the instance.
 	WaitingStandby = StandbyPrefix + "waits for the lease, so its labels get no calls"
-	// IdleStandby is that of a replica with nothing else to say.
+	// IdleStandby is that of a replica with nothing else to say, or of an instance that lacks a label
+	// of the holder.
 	IdleStandby = StandbyPrefix + "waits for the lease"
 
 	// ReadLabel is the only label that a standby can serve. Any other may stand for the holder's
@@ -44,7 +47,7 @@ func WithoutReplicaMark(failure string) string {
 // WaitsForLease reports whether a failure says no more than that its instance lacks the lease.
 func WaitsForLease(failure string) bool {
 	switch WithoutReplicaMark(failure) {
-	case ReadyStandby, ListeningStandby, WaitingStandby, IdleStandby:
+	case ReadyStandby, ListeningStandby, SuitedStandby, WaitingStandby, IdleStandby:
 		return true
 	}
 	return false

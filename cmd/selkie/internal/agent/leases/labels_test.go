@@ -1,6 +1,7 @@
 package leases
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestStandbySaysWhyItsLabelGetsNoCalls(t *testing.T) {
 		"the option failover":     {holder: "rw.db", standby: "ro.db", hasCheck: true, options: "db.failover=10s", want: explained},
 		"a replaced primary":      {holder: "ro.db", standby: "rw.db", want: explained},
 		"the label of the holder": {holder: "rw.db", standby: "rw.db", want: "[a ]"},
-		"no label":                {holder: "rw.db", standby: "db", want: "[a ]"},
+		"no label":                {holder: "rw.db", standby: "db", want: "[a ][b " + servicetag.IdleStandby + "]"},
 		"a failing check":         {holder: "rw.db", standby: "backup.db", hasCheck: true, fails: true, want: explained},
 		"a failing replica":       {holder: "rw.db", standby: "ro.db", hasCheck: true, fails: true, want: "[b timeout]"},
 		"a job starts the server": {holder: "rw.db", standby: "ro.db", hasCheck: true, fails: true, options: "db.standby=true", want: "[b standby: timeout]"},
@@ -52,7 +53,7 @@ func TestStandbySaysWhyItsLabelGetsNoCalls(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				assert.Equal(t, "the offers", a.listed(c.standby, true), c.want)
 				assert.Equal(t, "the endpoints of the service", a.endpoints(), "a")
-				if c.want != "[a ]" {
+				if !strings.HasPrefix(c.want, "[a ]") {
 					assert.Equal(t, "the endpoints of the label", a.listed(c.standby, false), "")
 				}
 			})
@@ -242,5 +243,86 @@ func TestFailoverPrefersAStandbyWithTheLabelsToANearerOne(t *testing.T) {
 		assert.Equal(t, "the primary", a.listed("rw.db", false), "[c ]")
 		assert.Equal(t, "the replicas", a.listed("ro.db", false), "[b ]")
 		assert.Equal(t, "the turns of the replica", turnsOfReplica.Load(), int64(0))
+	})
+}
+
+// withLabelledMachines gives each machine an instance with a check. The first is the voter, and has
+// no instance.
+func withLabelledMachines(t *testing.T, instances []string, test func(t *testing.T, machines []*checkedMachine)) {
+	t.Helper()
+	withLeaseRigs(t, "abcd"[:len(instances)+1], oneVoter, func(t *testing.T, rigs []*leaseRig) {
+		var machines []*checkedMachine
+		for _, rig := range rigs {
+			machines = append(machines, &checkedMachine{leaseRig: rig, t: t})
+		}
+		for i, instance := range instances {
+			if instance != "" {
+				rigs[i+1].Offer(t, instance+"=5432", "db=exec=true", "")
+			}
+		}
+		rigs[0].AwaitGrants(t)
+		test(t, machines)
+	})
+}
+
+func TestStandbyWithTheLabelsFollowsAHolderThatHasNotFailed(t *testing.T) {
+	ends := map[string]func(t *testing.T, holder *checkedMachine){
+		"crash": func(t *testing.T, holder *checkedMachine) { assert.Must(t, holder.node.Close()) },
+		"drain": func(t *testing.T, holder *checkedMachine) { assert.Must(t, holder.DrainService("db", "a test")) },
+	}
+	for name, end := range ends {
+		for _, unsuited := range []string{"ro.db", "db", ""} {
+			t.Run(name+"/"+unsuited, func(t *testing.T) {
+				t.Parallel()
+				withLabelledMachines(t, []string{"rw.db", unsuited, "rw.db"}, func(t *testing.T, machines []*checkedMachine) {
+					a, b, c, d := machines[0], machines[1], machines[2], machines[3]
+					b.runJob(true, func() {})
+					turnsOfUnsuited := c.runJob(true, func() {}) // It has waited longest.
+					d.runJob(true, func() {})
+					time.Sleep(5 * time.Second)
+					clitest.WantTexts(t, a.get("/api/v1/health"), `"health":"ok"`)
+
+					end(t, b)
+					time.Sleep(15 * time.Second)
+					assert.Equal(t, "the primary", a.listed("rw.db", false), "[d ]")
+					assert.Equal(t, "the turns of the other standby", turnsOfUnsuited.Load(), int64(0))
+				})
+			})
+		}
+	}
+}
+
+func TestReplicaTakesOverIfTheStandbyWithTheLabelsCannot(t *testing.T) {
+	for name, disable := range map[string]func(*checkedMachine){
+		"it fails":      func(m *checkedMachine) { m.Fails.Store(true) },
+		"it is drained": func(m *checkedMachine) { assert.Must(m.t, m.DrainService("db", "a test")) },
+		"it has died":   func(m *checkedMachine) { assert.Must(m.t, m.node.Close()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withLabelledMachines(t, []string{"rw.db", "ro.db", "rw.db"}, func(t *testing.T, machines []*checkedMachine) {
+				a, b, c, d := machines[0], machines[1], machines[2], machines[3]
+				b.runJob(true, func() {})
+				c.runJob(true, func() {})
+				d.runJob(true, func() {})
+				disable(d)
+				time.Sleep(15 * time.Second)
+				assert.Must(t, b.node.Close())
+				time.Sleep(20 * time.Second)
+				assert.Equal(t, "the holder", a.endpoints(), "c")
+			})
+		})
+	}
+}
+
+func TestLabelOfAHolderThatIsDownIsReportedAsLost(t *testing.T) {
+	withLabelledMachines(t, []string{"rw.db", "ro.db"}, func(t *testing.T, machines []*checkedMachine) {
+		a, b, c := machines[0], machines[1], machines[2]
+		b.runJob(true, func() {})
+		c.runJob(true, func() {})
+		assert.Must(t, b.node.Close())
+		time.Sleep(30 * time.Second)
+		assert.Equal(t, "the holder", a.endpoints(), "c")
+		clitest.WantTexts(t, a.get("/api/v1/health"), "rw.db has no usable endpoint")
 	})
 }

@@ -42,7 +42,7 @@ func (m *Manager) Obstacle(claimed []selkie.Service) error {
 // ObstacleToWaiting is like [Manager.Obstacle], for a request that waits. It also lets machines go
 // first that are more likely to serve.
 func (m *Manager) ObstacleToWaiting(claimed []selkie.Service) error {
-	return cmp.Or(m.Obstacle(claimed), m.set.checkTurns(claimed), m.checkRivals(claimed))
+	return cmp.Or(m.Obstacle(claimed), m.set.checkTurns(claimed), m.checkRivals(claimed), m.checkLabels(claimed))
 }
 
 // NoteTurn takes the end of a lease that was held here, unless a drain has ended it.

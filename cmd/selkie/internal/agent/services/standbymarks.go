@@ -20,6 +20,8 @@ const (
 	isReady      standbyMark = iota // The standby could replace a failing holder.
 	isReadyIfUp                     // If its server listens, it could replace an unreachable one.
 	hasOwnLabels                    // The standby has a label that the holder lacks.
+	lacksLabels                     // The holder has a label that the standby lacks.
+	isSuited                        // The standby has the holder's labels, and another lacks them.
 )
 
 type markKey struct {
@@ -45,12 +47,20 @@ func (a *announcer) replaceMarked(mark standbyMark, before, after []selkie.Servi
 	chans.Signal(a.changed)
 }
 
+// hasMark reports whether some waiting request gives a mark to an instance.
+func (a *announcer) hasMark(s selkie.Service, mark standbyMark) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.marks[markKey{keyOf(s), mark}] > 0
+}
+
 // onlyMarked returns the marked instances that no source has, because only a request names them.
 // The mutex is held.
 func (a *announcer) onlyMarked() (found []selkie.Service) {
 	for marked := range a.marks {
 		isSame := func(s selkie.Service) bool { return keyOf(s) == marked.instance }
-		if marked.mark == isReadyIfUp && !slices.ContainsFunc(slices.Concat(a.sources[:]...), isSame) {
+		needsNoSource := marked.mark == isReadyIfUp || marked.mark == lacksLabels
+		if needsNoSource && !slices.ContainsFunc(slices.Concat(a.sources[:]...), isSame) {
 			found = append(found, selkie.Service{Name: marked.instance.name, Addr: marked.instance.addr})
 		}
 	}
@@ -74,6 +84,8 @@ func (a *announcer) standbyStatus(s selkie.Service) string {
 		return failure
 	case a.marks[markKey{key, hasOwnLabels}] > 0:
 		return servicetag.WaitingStandby
+	case a.marks[markKey{key, lacksLabels}] > 0:
+		return servicetag.IdleStandby
 	}
 	return ""
 }
@@ -85,6 +97,8 @@ func (a *announcer) readiness(s selkie.Service) string {
 		return servicetag.ReadyStandby
 	case a.marks[markKey{key, isReadyIfUp}] > 0 && a.listening[key] && s.Failure == "":
 		return servicetag.ListeningStandby
+	case a.marks[markKey{key, isSuited}] > 0 && a.unreachable[key] == "":
+		return servicetag.SuitedStandby
 	}
 	return ""
 }
