@@ -19,17 +19,44 @@ const FileName = ".selkie-loopback.key"
 // Load returns the key in a home directory, and creates it if there is none. It fails if another
 // user could know the key.
 func Load(home string) (sealed.Key, error) {
-	if err := checkOwn(home, othersMayWrite); err != nil {
-		return sealed.Key{}, err
-	}
 	path := filepath.Join(home, FileName)
-	err := checkOwn(path, othersMayUse)
-	if errors.Is(err, fs.ErrNotExist) {
+	exists, err := find(home)
+	if err == nil && !exists {
 		err = create(path)
 	}
 	if err != nil {
 		return sealed.Key{}, err
 	}
+	return read(path)
+}
+
+// Check returns why [Load] would fail, and creates nothing. If there is no key yet, checkDir says
+// whether a file could be created in a directory.
+func Check(home string, checkDir func(string) error) error {
+	exists, err := find(home)
+	if err != nil {
+		return err
+	}
+	if !exists {
+		return checkDir(home)
+	}
+	_, err = read(filepath.Join(home, FileName))
+	return err
+}
+
+// find reports whether a home directory has a key. It fails if another user could know the key.
+func find(home string) (exists bool, err error) {
+	if err := checkOwn(home, othersMayWrite); err != nil {
+		return false, err
+	}
+	err = checkOwn(filepath.Join(home, FileName), othersMayUse)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func read(path string) (sealed.Key, error) {
 	saved, err := os.ReadFile(path)
 	if err != nil {
 		return sealed.Key{}, err

@@ -45,6 +45,9 @@ func TestAKeyThatOthersCouldKnowIsRefused(t *testing.T) {
 		_, err := Load(home)
 		assert.Must(t, err)
 		assert.Must(t, spoil(home, filepath.Join(home, FileName)))
+		if err = Check(home, func(string) error { return nil }); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the check gives %v, want %q", err, want)
+		}
 		if _, err = Load(home); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
