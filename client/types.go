@@ -26,6 +26,9 @@ type Self struct {
 	// Incomplete, if set, says why the member does not know its cluster, so that it may lack
 	// members, services and keys.
 	Incomplete string `json:"incomplete,omitempty"`
+	// MayBeFirst says that the only reason for Incomplete is that the member has just started without
+	// seeds, and waits for a call from a cluster that it may have had.
+	MayBeFirst bool `json:"may_be_first,omitempty"`
 	// MapsDir is the directory in which an agent saves the maps, once it has any. It is empty if the
 	// agent has none, and for other programs. The problem "storage" says if it cannot be used.
 	MapsDir string `json:"maps_dir,omitempty"`

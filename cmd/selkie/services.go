@@ -54,10 +54,25 @@ the endpoints are unknown.`,
 	return a.prints(a.talks(c), "text", "json", "jsonl")
 }
 
+// readOffers returns the offers of a service or of all, whether usable or not. It warns if the list
+// of all may lack some.
+func (a *app) readOffers(ctx context.Context, name string) (offers []client.Service, err error) {
+	read := func() error {
+		offers, err = askPatiently(ctx, a, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
+			return c.Services(ctx, name, true)
+		})
+		return err
+	}
+	if name == "" {
+		err = a.readAndWarn(ctx, read)
+	} else {
+		err = read()
+	}
+	return offers, err
+}
+
 func (a *app) listServices(ctx context.Context, name string, all bool) error {
-	offers, err := askPatiently(ctx, a, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
-		return c.Services(ctx, name, true) // usable or not
-	})
+	offers, err := a.readOffers(ctx, name)
 	if err != nil {
 		return err
 	}

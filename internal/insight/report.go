@@ -44,6 +44,9 @@ type Report struct {
 	// IsAboutToKnow says that the node is ready, and will know its cluster soon: it only waits for
 	// a possible call, or catches up with a member that it has just met.
 	IsAboutToKnow bool
+	// MayBeFirst says that the node is about to know, has no seeds and has met nobody. It is the
+	// first member of a cluster, unless one that it had before a restart calls.
+	MayBeFirst bool
 	// Heard is when the latest packet of a member came, or zero. It is exact to one period.
 	Heard time.Time
 	// Period is the time between two probes.

@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/insight"
 )
 
-// incompleteHeader marks a listing of the maps that may lack entries of the cluster.
+// incompleteHeader marks a listing of maps or services that may lack entries of the cluster.
 const incompleteHeader = "Selkie-Incomplete"
 
 // awaitsCopy reports whether a member has answered, and the node has not finished copying it.

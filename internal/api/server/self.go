@@ -35,6 +35,7 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 		Members:    describe.States(s.node.Members()),
 		Problems:   problems,
 		Incomplete: whyIncomplete(s.node.KnowsCluster()),
+		MayBeFirst: s.insight.Report().MayBeFirst,
 
 		MapsDir:           s.cfg.MapsDir,
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),

@@ -52,6 +52,11 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 		refuseInvalid(w, err)
 		return
 	}
+	if offers := s.listFirstServices(q); offers != nil {
+		w.Header().Set(incompleteHeader, "true")
+		Answer(w, offers)
+		return
+	}
 	offers, err := s.awaitServices(r, q)
 	switch {
 	case err != nil:
@@ -61,6 +66,20 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 	default:
 		Answer(w, offers)
 	}
+}
+
+// listFirstServices answers a single request for all services with what a member has that may be
+// the first of its cluster. It returns nil for other queries and members, and instead of a list
+// without an endpoint, which would be a denial.
+func (s *Server) listFirstServices(q serviceQuery) []client.Service {
+	if q.name != "" || q.watch || !s.insight.Report().MayBeFirst {
+		return nil
+	}
+	offers, err := s.readServices(q)
+	if err != nil || !slices.ContainsFunc(offers, describe.IsEndpoint) {
+		return nil
+	}
+	return offers
 }
 
 // awaitServices is like listServices, but waits instead of failing if the member is about to know.
@@ -79,6 +98,16 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
 		return nil, report.Why
 	}
+	offers, err := s.readServices(q)
+	if err != nil {
+		return nil, cmp.Or(report.Why, err)
+	}
+	return offers, nil
+}
+
+// readServices returns what the member has for a query. It fails if the endpoints of a service in
+// the answer are unknown.
+func (s *Server) readServices(q serviceQuery) ([]client.Service, error) {
 	var inv *inventory
 	if q.all || q.name == "" {
 		inv = s.inventory()
@@ -91,7 +120,7 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	for _, name := range names {
 		set, err := describe.ResolveNow(s.node, name)
 		if err != nil && !s.meansToOffer(name) {
-			return nil, cmp.Or(report.Why, err)
+			return nil, err
 		}
 		sets[servicetag.ServiceOf(name)] = set
 	}
