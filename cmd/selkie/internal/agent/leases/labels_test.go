@@ -1,11 +1,13 @@
 package leases
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/servicetag"
@@ -324,5 +326,26 @@ func TestLabelOfAHolderThatIsDownIsReportedAsLost(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		assert.Equal(t, "the holder", a.endpoints(), "c")
 		clitest.WantTexts(t, a.get("/api/v1/health"), "rw.db has no usable endpoint")
+	})
+}
+
+func TestCrashingJobsWithTheLabelsDoNotStarveAMachineWithout(t *testing.T) {
+	withLabelledMachines(t, []string{"v1.db", "v2.db", "v1.db"}, func(t *testing.T, machines []*checkedMachine) {
+		crashAgainAndAgain := func(m *checkedMachine) {
+			for turn := 0; chans.Sleep(t.Context(), time.Second) == nil; turn++ {
+				claim := m.claim()
+				claim.Holder += fmt.Sprint(turn)
+				if _, err := m.API.AcquireClaim(t.Context(), claim, time.Minute); err == nil {
+					_ = chans.Sleep(t.Context(), 2*time.Second) // It fails only at the end of the test.
+					_ = m.API.ReleaseClaim(t.Context(), claim)  // So does this.
+				}
+			}
+		}
+		go crashAgainAndAgain(machines[1])
+		go crashAgainAndAgain(machines[3])
+		time.Sleep(time.Second)
+		machines[2].runJob(true, func() {})
+		time.Sleep(15 * time.Second)
+		assert.Equal(t, "the holder", machines[0].endpoints(), "c")
 	})
 }

@@ -46,7 +46,13 @@ func (m *Manager) ObstacleToWaiting(claimed []selkie.Service) error {
 }
 
 // NoteTurn takes the end of a lease that was held here, unless a drain has ended it.
-func (m *Manager) NoteTurn(claimed []selkie.Service) { m.set.noteTurn(claimed) }
+func (m *Manager) NoteTurn(claimed []selkie.Service) {
+	m.set.noteTurn(claimed)
+	if len(claimed) > 0 {
+		m.announcer.replaceMarked(hasJustHeld, nil, claimed)
+		time.AfterFunc(defaultFailover, func() { m.announcer.replaceMarked(hasJustHeld, claimed, nil) })
+	}
+}
 
 // isDrained reports whether a claim names services, and either the agent or one of those services
 // is drained.

@@ -48,6 +48,9 @@ func (m *Manager) withoutHoldersLabels(claimed, before []selkie.Service) (found 
 // offers a service's lease, it returns those of before.
 func (m *Manager) suitedAmong(claimed, before []selkie.Service) (found []selkie.Service) {
 	for _, c := range claimed {
+		if m.announcer.hasMark(c, hasJustHeld) {
+			return nil // Otherwise two machines whose jobs keep crashing would starve a third.
+		}
 		leased := insight.Of(m.node).Fence(c.Name).Leased()
 		if m.hasStandbyWithout(c.Name, leased) || len(leased) == 0 && slices.Contains(before, c) {
 			found = append(found, c)

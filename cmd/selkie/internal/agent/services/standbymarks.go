@@ -12,8 +12,8 @@ import (
 
 // This file has what the announcer says about the instances that wait for a lease.
 
-// A standbyMark is a reason to announce a standby, which is otherwise left out. A mark brings it no
-// calls.
+// A standbyMark is a fact about a standby. Most are reasons to announce it, because it is otherwise
+// left out. A mark brings it no calls.
 type standbyMark uint8
 
 const (
@@ -22,6 +22,7 @@ const (
 	hasOwnLabels                    // The standby has a label that the holder lacks.
 	lacksLabels                     // The holder has a label that the standby lacks.
 	isSuited                        // The standby has the holder's labels, and another lacks them.
+	hasJustHeld                     // The standby has lost the lease lately, so its job may be crashing.
 )
 
 type markKey struct {
