@@ -118,7 +118,7 @@ func TestTagsThatNoMemberCanGetDelayAStartOnlyForAWhile(t *testing.T) {
 		joinThrough(t, network, 3, 0, nodetest.WithPadding(3000))
 		time.Sleep(20 * time.Second)
 		n := joinThrough(t, network, 4, 0)
-		wantReadyWithin(t, n, 15*time.Second)
+		wantReadyWithin(t, n, 12*time.Second)
 		wantTruthful(t, n, nodes)
 	})
 }

@@ -277,6 +277,22 @@ var transitions = []transition{
 		given: all(lacksTagsOfBen), from: "metadata", input: all(after(time.Hour)), to: "metadata",
 	},
 	{
+		name:  "J6 a fetch has time to open its stream",
+		given: all(lacksTagsOfBen, fetchIsBlocked), from: "metadata",
+		input: all(after(syncPatience-time.Millisecond), fetchOpens, after(time.Hour)), to: "metadata",
+	},
+	{
+		name:  "J6 a fetch whose stream does not open does not delay the last question",
+		given: all(lacksTagsOfBen, fetchIsBlocked), from: "metadata",
+		input: all(after(syncPatience), isAnswered, after(time.Hour)), to: "joined",
+		outputs: []string{"ask ann for tags"},
+	},
+	{
+		name:  "J6 the question follows at once if such a fetch fails earlier",
+		given: all(lacksTagsOfBen, fetchIsBlocked, after(time.Second)), from: "metadata", input: all(fetchEnds), to: "metadata",
+		outputs: []string{"ask ann for tags"},
+	},
+	{
 		name:  "J6 tags that the source lacks too may be on their way",
 		given: all(lacksTagsOfBen, fetchEnds, after(syncPatience-time.Millisecond)), from: "metadata", input: all(isAnswered), to: "metadata",
 	},

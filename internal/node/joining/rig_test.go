@@ -76,6 +76,8 @@ type rig struct {
 	// open has the questions that wait for their outcomes, the oldest first.
 	open       []Question
 	isFetching bool
+	// isFetchBlocked says that the stream of the fetch does not open.
+	isFetchBlocked bool
 
 	outputs []string
 }
@@ -117,6 +119,7 @@ func (r *rig) ShowNobody() bool                  { return !r.mayHideCluster || r
 func (r *rig) ListsNobody() bool                 { return r.listsNobody }
 func (r *rig) AreMostSilent() bool               { return r.areMostSilent }
 func (r *rig) IsFetching() bool                  { return r.isFetching }
+func (r *rig) IsFetchOpen() bool                 { return r.isFetching && !r.isFetchBlocked }
 
 func (r *rig) IsSeeking(m swim.Member[swim.ID]) bool {
 	return r.Lacks(m) && loop.IsActive(r.core, m.ID)
@@ -182,7 +185,9 @@ func (r *rig) endQuestion(isAnswered bool) {
 	r.NoteAnswer(q, isAnswered, r.now)
 }
 
-func fetchEnds(r *rig) { r.isFetching = false }
+func fetchEnds(r *rig)      { r.isFetching = false }
+func fetchIsBlocked(r *rig) { r.isFetchBlocked = true }
+func fetchOpens(r *rig)     { r.isFetchBlocked = false }
 
 // after lets time pass, and advances the machine whenever it is due.
 func after(d time.Duration) input {

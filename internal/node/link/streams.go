@@ -133,6 +133,8 @@ type Question struct {
 	// when an open stream has shown no progress for a few seconds. Without UDP, it is also called
 	// when the greeting is a second late, because a cut may have begun just after the connection.
 	Stuck func()
+	// Opened, if set, is called when a stream is ready to carry the question. It must not block.
+	Opened func()
 
 	watchdog *watchdog
 	unopened *time.Timer // unopened reports the stream as slow unless it opens in time.
@@ -309,6 +311,9 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	opened.watchdog = question.watchdog
 	opened.watchdog.feed()
 	question.Flight.Opened()
+	if question.Opened != nil {
+		question.Opened()
+	}
 	if b, ok := conn.(bounded); question.watchdog != nil {
 		_ = conn.SetDeadline(time.Time{}) // The watchdog takes its place. If the connection is closed, writing says so.
 	} else if ok {

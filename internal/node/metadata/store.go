@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -42,6 +43,9 @@ type Store struct {
 	fetching   bool // over a stream
 	awaitsSeed bool // The node is active, but no member has answered it yet.
 	hasCopied  bool // A copy of the metadata has begun.
+
+	// hasOpened says that the stream of the latest fetch has opened. Its goroutine sets it.
+	hasOpened atomic.Bool
 }
 
 // A Config configures a store. Its functions are called on the loop.
@@ -180,7 +184,7 @@ func (s *Store) push(to swim.ID, own []byte) {
 	s.pushesLeft--
 	self := s.core.Self().ID
 	s.loop.Go(func() {
-		if err := askForItems(s.loop.Context(), s.cfg.Streams, self, to, [][]byte{own}, s.TakeItems); err != nil {
+		if err := askForItems(s.loop.Context(), s.cfg.Streams, self, to, [][]byte{own}, nil, s.TakeItems); err != nil {
 			s.loop.Log().Debug("our tags were not sent, so the member will ask for them", "member", to.Addr(), "error", err)
 		}
 	})
@@ -229,6 +233,9 @@ func (s *Store) CopyOnce(from swim.ID) {
 // IsFetching reports whether metadata is being fetched over a stream.
 func (s *Store) IsFetching() bool { return s.fetching }
 
+// IsFetchOpen reports whether a fetch is running and its stream has opened.
+func (s *Store) IsFetchOpen() bool { return s.fetching && s.hasOpened.Load() }
+
 // AppendWant appends a question for all missing metadata, which [Store.AnswerInOne] answers.
 func (s *Store) AppendWant(b []byte) []byte {
 	return replica.AppendItem(b, s.names.Want(time.Now(), replica.MaxValue))
@@ -252,9 +259,11 @@ func (s *Store) mayFetch(from swim.ID) bool {
 // fetch sends items to a member over a stream, and takes the entries that answer them.
 func (s *Store) fetch(from swim.ID, items ...[]byte) {
 	s.fetching = true
+	s.hasOpened.Store(false)
+	opened := func() { s.hasOpened.Store(true) }
 	self := s.core.Self().ID
 	s.loop.Go(func() {
-		if err := askForItems(s.loop.Context(), s.cfg.Streams, self, from, items, s.TakeItems); err != nil {
+		if err := askForItems(s.loop.Context(), s.cfg.Streams, self, from, items, opened, s.TakeItems); err != nil {
 			s.loop.Log().Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
 		s.loop.DoIfOpen(func() { s.fetching = false })
@@ -262,13 +271,14 @@ func (s *Store) fetch(from swim.ID, items ...[]byte) {
 }
 
 // askForItems sends items to a member over a stream, and passes the answers to take. It gives up
-// after itemsTime of silence.
-func askForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, take func(items []byte) error) error {
+// after itemsTime of silence. It calls opened, which may be nil, once the stream is open.
+func askForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, opened func(), take func(items []byte) error) error {
 	question := link.AppendMessage(nil, link.KindEntries, from, to)
 	for _, item := range items {
 		question = replica.AppendItem(question, item)
 	}
-	return s.Ask(ctx, to, link.Question{Head: question, Opening: itemsTime, Silence: itemsTime}, func(answer link.Message) error {
+	asked := link.Question{Head: question, Opening: itemsTime, Silence: itemsTime, Opened: opened}
+	return s.Ask(ctx, to, asked, func(answer link.Message) error {
 		if answer.Kind != link.KindEntries {
 			return link.ErrMessage
 		}

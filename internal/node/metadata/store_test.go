@@ -3,6 +3,7 @@ package metadata
 import (
 	"bytes"
 	"log/slog"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,6 +43,33 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 		s.CopyOnce(parttest.Ann)
 		parttest.RunCalls(s.loop, 0)
 		log.Want(t, "entries not fetched")
+	})
+}
+
+func TestFetchIsOpenOnlyWhileItsStreamIs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p := idleShared(t)
+		parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann))
+		for range 2 {
+			accept, answer := make(chan struct{}), make(chan struct{})
+			serve := parttest.Answering(func(link.Message) []link.Message {
+				<-answer
+				return nil
+			})
+			p.Serve = func(conn net.Conn) {
+				<-accept
+				serve(conn)
+			}
+			s.copyMetadata(parttest.Ann)
+			synctest.Wait()
+			assert.Equal(t, "before the greeting", s.IsFetchOpen(), false)
+			close(accept)
+			synctest.Wait()
+			assert.Equal(t, "before the answer", s.IsFetchOpen(), true)
+			close(answer)
+			parttest.RunCalls(s.loop, 0)
+			assert.Equal(t, "after the end", s.IsFetchOpen(), false)
+		}
 	})
 }
 
