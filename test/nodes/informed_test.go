@@ -123,6 +123,21 @@ func TestTagsThatNoMemberCanGetDelayAStartOnlyForAWhile(t *testing.T) {
 	})
 }
 
+func TestTagsThatTakeLongOnANarrowLinkAreCopiedOnce(t *testing.T) {
+	t.Parallel()
+	const size, padding = 4, 50_000
+	nodetest.OnSimulatedLAN(t, size, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+		seed := network.Host(nodes[0].Self().Addr())
+		seed.Limit(kilobits(128))
+		before := seed.Sent()
+		n := joinThrough(t, network, size, 0)
+		wantReadyWithin(t, n, time.Minute)
+		wantTruthful(t, n, nodes)
+		time.Sleep(30 * time.Second)
+		assert.AtMost(t, "bytes", seed.Sent().Since(before).Payload, size*padding*11/10)
+	}, nodetest.WithPadding(padding))
+}
+
 // A shufflingSocket delays each datagram by up to 5 ms.
 type shufflingSocket struct {
 	*simnet.Socket

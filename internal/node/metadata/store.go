@@ -100,7 +100,8 @@ func (s *Store) Run() {
 // Exchange implements [swim.StateHandler].
 func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte, err error) {
 	if want, ok := replica.WantLarge(item); ok {
-		if s.mayFetch(from) {
+		// On a narrow link, this answer may have waited behind the stream that brought the entries.
+		if s.LacksAny() && s.mayFetch(from) {
 			s.fetch(from, want)
 		}
 		return nil, nil
