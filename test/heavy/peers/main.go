@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command peers measures the CPU time of an encrypted request between two processes, with selkie,
-// gRPC, NATS and net/http. It needs nats-server on the PATH.
+// gRPC, NATS and net/http. Run it under .ci/peers, which builds nats-server.
 //
 // Each system has a server and a client, which are copies of this program. The time is that of all
 // processes, including the broker of NATS. The systems take turns for several rounds, so that they
