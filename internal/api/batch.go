@@ -36,36 +36,38 @@ func (*BatchRequest) check(f *fields) error {
 
 // storeEntries decodes the entries of a batch by the rules of single writes.
 func storeEntries(field string, list json.RawMessage, entries *[]WriteRequest) error {
+	return storeObjects(field, list, MaxBatchEntries, entries, func(entry *WriteRequest) error {
+		if entry.Sync || entry.TimeoutSeconds != 0 {
+			return errors.New("sync and timeout_seconds belong to the whole batch")
+		}
+		return nil
+	})
+}
+
+// storeObjects decodes a list of at most most objects by the rules of their type, and by those of
+// check.
+func storeObjects[T any](field string, list json.RawMessage, most int, all *[]T, check func(*T) error) error {
 	if list[0] != '[' {
 		return fmt.Errorf("%s must be a list of objects, not %s", field, shown(list))
 	}
 	count := countElements(list)
-	if count > MaxBatchEntries {
-		return fmt.Errorf("%s has more than %d elements", field, MaxBatchEntries)
+	if count > most {
+		return fmt.Errorf("%s has more than %d elements", field, most)
 	}
-	*entries = make([]WriteRequest, 0, count)
-	var entry WriteRequest
-	f := fieldsOf(&entry)
+	*all = make([]T, 0, count)
+	var one, zero T
+	f := fieldsOf(&one)
 	for object := range elements(list) {
-		entry = WriteRequest{}
+		one = zero
 		f.reset()
-		if err := decodeEntry(f, object, &entry); err != nil {
-			return fmt.Errorf("%s[%d]: %w", field, len(*entries), err)
+		err := errNoObject
+		if object[0] == '{' {
+			err = cmp.Or(f.decodeObject(object, nil, &one), check(&one))
 		}
-		*entries = append(*entries, entry)
-	}
-	return nil
-}
-
-func decodeEntry(f *fields, object json.RawMessage, entry *WriteRequest) error {
-	if object[0] != '{' {
-		return errNoObject
-	}
-	if err := f.decodeObject(object, nil, entry); err != nil {
-		return err
-	}
-	if entry.Sync || entry.TimeoutSeconds != 0 {
-		return errors.New("sync and timeout_seconds belong to the whole batch")
+		if err != nil {
+			return fmt.Errorf("%s[%d]: %w", field, len(*all), err)
+		}
+		*all = append(*all, one)
 	}
 	return nil
 }

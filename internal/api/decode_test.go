@@ -22,6 +22,7 @@ var requests = map[string]reflect.Type{
 	"drain/service": reflect.TypeFor[DrainServiceRequest](), "resume/service": reflect.TypeFor[ResumeServiceRequest](),
 	"found": reflect.TypeFor[FoundRequest](), "acquire": reflect.TypeFor[AcquireRequest](), "release": reflect.TypeFor[ReleaseRequest](),
 	"evict": reflect.TypeFor[EvictRequest](), "sync": reflect.TypeFor[SyncRequest](), "batch": reflect.TypeFor[BatchRequest](),
+	"claims": reflect.TypeFor[ClaimsRequest](),
 }
 
 // decoded returns what Decode makes of a body, in JSON. A route may be followed by ? and a
@@ -162,6 +163,7 @@ var clearRequests = [][3]string{
 	{"acquire", `{"holder":"a","wait":true,"timeout_seconds":60}`, `"wait":true,"timeout_seconds":60}`},
 	{"release", `{"holder":"a"}`, `{"holder":"a"}`},
 	{"acquire", `{"holder":"a","secret":"s","services":{"db":"80"}}`, `{"holder":"a","secret":"s","services":{"db":"80"},"timeout_seconds":30}`},
+	{"claims", `{"claims":[{"Lease":"a","holder":"b","ttl_seconds":5}]}`, `{"claims":[{"lease":"a","holder":"b","ttl_seconds":5}]}`},
 	{"evict", `{"lease":"a"}`, `{"lease":"a"}`},
 }
 

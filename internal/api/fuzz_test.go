@@ -99,6 +99,8 @@ func keepsLimits(req any) bool {
 		return len(r.Seeds) <= maxElements && slices.ContainsFunc(r.Seeds, isWord)
 	case *BatchRequest:
 		return len(r.Entries) <= MaxBatchEntries
+	case *ClaimsRequest:
+		return len(r.Claims) <= MaxClaims
 	case *TagsRequest:
 		return max(len(r.Set), len(r.Unset)) <= maxElements
 	case *QueryRequest:

@@ -165,31 +165,38 @@ func (s *etcdStore) watch() io.ReadCloser {
 	return response.Body
 }
 
-// acquire renews the lease as etcd's client does: on one stream, three times in a TTL.
-func (s *etcdStore) acquire(server, id int, ttl time.Duration) heldLease {
+// acquire renews the leases as etcd's client does: on one stream, three times in a TTL.
+func (s *etcdStore) acquire(server int, ids []int, ttl time.Duration) leaseClient {
 	seconds := int(ttl.Seconds())
-	grant := slices.Concat(protoNumber(etcdGrantTTL, seconds), protoNumber(etcdGrantID, id))
-	s.call("Lease/LeaseGrant", grant)
+	var keepAlives []byte
+	for _, id := range ids {
+		s.call("Lease/LeaseGrant", slices.Concat(protoNumber(etcdGrantTTL, seconds), protoNumber(etcdGrantID, id)))
+		keepAlives = append(keepAlives, grpcFrame(protoNumber(etcdKeepAliveID, id))...)
+	}
 
-	keepAlive := grpcFrame(protoNumber(etcdKeepAliveID, id))
 	later, requests := io.Pipe()
 	s.b.Cleanup(func() { requests.Close() })
-	body := io.MultiReader(bytes.NewReader(keepAlive), later)
+	body := io.MultiReader(bytes.NewReader(keepAlives), later)
 	response, err := openEtcdMethod(s.b.Context(), s.newClient(), server, "Lease/LeaseKeepAlive", body)
 	assert.Must(s.b, err)
 	s.b.Cleanup(func() { response.Body.Close() })
-	readAnswer := func() error {
-		answer, err := readGRPCFrame(response.Body)
-		if err == nil && !bytes.HasSuffix(answer, protoNumber(etcdKeepAliveTTL, seconds)) {
-			return fmt.Errorf("lease %d has expired", id)
+	readAnswers := func() error {
+		for _, id := range ids {
+			answer, err := readGRPCFrame(response.Body)
+			if err != nil {
+				return err
+			}
+			if !bytes.HasSuffix(answer, protoNumber(etcdKeepAliveTTL, seconds)) {
+				return fmt.Errorf("lease %d has expired", id)
+			}
 		}
-		return err
+		return nil
 	}
-	assert.Must(s.b, readAnswer())
-	return heldLease{interval: ttl / 3, renew: func() error {
-		if _, err := requests.Write(keepAlive); err != nil {
+	assert.Must(s.b, readAnswers())
+	return leaseClient{interval: ttl / 3, renew: func() error {
+		if _, err := requests.Write(keepAlives); err != nil {
 			return err
 		}
-		return readAnswer()
+		return readAnswers()
 	}}
 }

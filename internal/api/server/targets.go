@@ -35,6 +35,14 @@ func acquireTarget(c *change, body *api.AcquireRequest) []any {
 	return []any{"lease", clip(c.request.PathValue("name")), "services", clip(slices.Sorted(maps.Keys(body.Services))...)}
 }
 
+func claimsTarget(_ *change, body *api.ClaimsRequest) []any {
+	var leases []string
+	for _, c := range body.Claims {
+		leases = append(leases, c.Lease)
+	}
+	return []any{"leases", clip(leases...)}
+}
+
 func releaseTarget(c *change, _ *api.ReleaseRequest) []any {
 	return []any{"lease", clip(c.request.PathValue("name"))}
 }

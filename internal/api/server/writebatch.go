@@ -23,7 +23,7 @@ func (s *Server) postBatch(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		failure := failureOf(err)
 		failure.Applied = &result.Applied
-		refuseWith(w, statusOf(err), failure)
+		refuseWith(w, StatusOf(err), failure)
 		return
 	}
 	result.Synced = req.Sync

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -49,6 +50,8 @@ type leaseRoutes struct {
 	services *services.Manager
 	server   func() *server.Server
 	waits    chan struct{} // waits has a value for each request that waits for a lease.
+
+	openClaims atomic.Int64 // openClaims counts the claims in the open requests for several leases.
 }
 
 // Routes returns the lease routes for a server that handles up to maxRequests lease requests at
@@ -65,7 +68,8 @@ func (s *Service) Routes(maxRequests int, serving func() *server.Server) server.
 		"POST /api/v1/leader/evict":       server.WithBody(maxLeaseRequest, l.postEvict),
 		"GET /api/v1/leases":              l.getHolders,
 		"GET /api/v1/leases/{name...}":    l.getHolder,
-		"POST /api/v1/leases/{name...}":   l.serveLease,
+		"POST /api/v1/leases":             server.WithBody(api.MaxClaimsBytes, l.postClaims),
+		"POST /api/v1/leases/{name...}":   l.postLease,
 		"DELETE /api/v1/leases/{name...}": withLeaseName(l.deleteLease),
 	}
 	if s.group == nil {
@@ -99,7 +103,9 @@ type leaseClaim struct {
 	lease, holder string // The holder includes its secret.
 	ttl           time.Duration
 	services      []selkie.Service
+	isGraceful    bool
 	waits         bool // The request waits for the lease.
+	waitLimit     time.Duration
 	asksAgain     bool // Its client repeats it at once when told that the lease has become free.
 	// abandoned has the highest tokens of the services, where no running member offered them before
 	// the voters were asked. If the voters then renew this lease, it has had no later holder, so
@@ -107,31 +113,42 @@ type leaseClaim struct {
 	abandoned map[string]uint64
 }
 
-func (l *leaseRoutes) serveLease(w http.ResponseWriter, r *http.Request) {
-	asksAgain := r.Header.Get(api.AskAgainHeader) == "true"
+func claimOf(lease string, req api.AcquireRequest) leaseClaim {
+	return leaseClaim{
+		lease:      lease,
+		holder:     withSecret(req.Holder, req.Secret),
+		ttl:        time.Duration(req.TTLSeconds * float64(time.Second)),
+		services:   servicesOf(req),
+		isGraceful: req.Graceful,
+		waits:      req.Wait,
+		waitLimit:  time.Duration(req.TimeoutSeconds * float64(time.Second)),
+	}
+}
+
+func (l *leaseRoutes) postLease(w http.ResponseWriter, r *http.Request) {
 	withLeaseName(func(ctx context.Context, name string, req api.AcquireRequest) (any, error) {
-		return l.postLease(ctx, name, req, asksAgain)
+		c := claimOf(name, req)
+		c.asksAgain = r.Header.Get(api.AskAgainHeader) == "true"
+		granted, isChange, err := l.serveClaim(ctx, c)
+		if !isChange {
+			server.OmitChange(ctx)
+		}
+		return granted, err
 	})(w, r)
 }
 
-func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.AcquireRequest, asksAgain bool) (any, error) {
-	c := leaseClaim{
-		lease:     name,
-		holder:    withSecret(req.Holder, req.Secret),
-		ttl:       time.Duration(req.TTLSeconds * float64(time.Second)),
-		services:  servicesOf(req),
-		waits:     req.Wait,
-		asksAgain: asksAgain,
-	}
+// serveClaim acquires or renews one lease. isChange says that the request belongs in the log of
+// changes. Most do not, because holders and standbys repeat theirs for as long as they run.
+func (l *leaseRoutes) serveClaim(ctx context.Context, c leaseClaim) (_ api.Granted, isChange bool, _ error) {
 	if err := cmp.Or(checkHolderName(c.holder), checkLeaseName(c.lease)); err != nil {
-		return nil, server.WithStatus(http.StatusBadRequest, "%w", err)
+		return api.Granted{}, true, server.WithStatus(http.StatusBadRequest, "%w", err)
 	}
 	hidesService := l.services.NoteClaim(c.services)
 	c.abandoned = l.abandonedTokens(c.services)
 	var grant leader.Grant
 	var err error
-	if req.Wait {
-		grant, err = l.wait(ctx, c, time.Duration(req.TimeoutSeconds*float64(time.Second)))
+	if c.waits {
+		grant, err = l.wait(ctx, c)
 	} else {
 		grant, err = l.try(ctx, c)
 	}
@@ -140,20 +157,17 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 	switch {
 	case err == nil:
 		l.services.NoteGrant(c.services)
-		granted, isNew = l.local.renew(c, grant, func() bool { return l.offerLease(ctx, name, grant, req.Graceful) })
+		granted, isNew = l.local.renew(c, grant, func() bool { return l.offerLease(ctx, c.lease, grant, c.isGraceful) })
 	case errors.Is(err, leader.ErrEvicted):
-		if !req.Graceful {
+		if !c.isGraceful {
 			err = l.explainEviction(c, err)
 		}
-		l.local.end(name, c.holder, evicted)
+		l.local.end(c.lease, c.holder, evicted)
 	case errors.Is(err, leader.ErrHeld):
-		l.local.end(name, c.holder, regranted)
+		l.local.end(c.lease, c.holder, regranted)
 		err = heldBy(grant.HeldBy)
 	}
-	if !isNew && !hidesService { // Holders and standbys repeat their requests for as long as they run.
-		server.OmitChange(ctx)
-	}
-	return granted, leaseError(err)
+	return granted, isNew || hidesService, leaseError(err)
 }
 
 // abandonedTokens returns the value for [leaseClaim.abandoned].
@@ -175,8 +189,8 @@ func (l *leaseRoutes) try(ctx context.Context, c leaseClaim) (leader.Grant, erro
 }
 
 // wait waits for a lease. If too many requests do so already, it still takes a lease that is free.
-func (l *leaseRoutes) wait(ctx context.Context, c leaseClaim, limit time.Duration) (leader.Grant, error) {
-	ctx, cancel := within(ctx, limit)
+func (l *leaseRoutes) wait(ctx context.Context, c leaseClaim) (leader.Grant, error) {
+	ctx, cancel := within(ctx, c.waitLimit)
 	defer cancel()
 	select {
 	case l.waits <- struct{}{}:
