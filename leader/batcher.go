@@ -15,7 +15,7 @@ import (
 type batcher struct {
 	ctx  context.Context
 	send sendFunc
-	size int // A batch has at most size requests.
+	size int // A batch has at most size requests. A renewal counts once for each token.
 	// spacing is the least time from one batch to the next, unless an urgent call waits.
 	spacing time.Duration
 	hurry   chan struct{} // hurry has a value while an urgent call waits.
@@ -121,11 +121,14 @@ func (b *batcher) take() (calls []*call) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var rest []*call
+	size := 0
 	for _, c := range b.waiting {
 		if c.ctx.Err() != nil {
 			continue
 		}
-		if len(calls) == 0 || (len(calls) < b.size && isSameTerm(c.leader, calls[0].leader)) {
+		weight := max(1, len(c.request.Tokens))
+		if len(calls) == 0 || (size+weight <= b.size && isSameTerm(c.leader, calls[0].leader)) {
+			size += weight
 			calls = append(calls, c)
 		} else {
 			rest = append(rest, c)

@@ -3,11 +3,12 @@ package leases
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/leader"
 )
 
 // This file serves the request with which a client renews all its leases at once.
@@ -16,8 +17,14 @@ import (
 // clients that repeat a request after a timeout.
 const maxOpenClaims = 4 * api.MaxClaims
 
-// postClaims treats each claim as a request of its own. They run side by side, so that they share
-// one request to the voters.
+// A servedClaim is the result of [leaseRoutes.serveClaim].
+type servedClaim struct {
+	granted  api.Granted
+	isChange bool
+	err      error
+}
+
+// postClaims answers each claim as if it were a request of its own.
 func (l *leaseRoutes) postClaims(ctx context.Context, req api.ClaimsRequest) (any, error) {
 	count := int64(len(req.Claims))
 	defer l.openClaims.Add(-count)
@@ -25,28 +32,51 @@ func (l *leaseRoutes) postClaims(ctx context.Context, req api.ClaimsRequest) (an
 		return nil, server.WithStatus(http.StatusTooManyRequests, "%w: it serves no more than %d claims at a time", errBusy, maxOpenClaims)
 	}
 
-	results := make([]api.ClaimResult, len(req.Claims))
-	var hasChanged atomic.Bool
-	var running sync.WaitGroup
-	for i, claim := range req.Claims {
-		running.Go(func() {
-			granted, isChange, err := l.serveClaim(ctx, claimOf(claim.Lease, claim.AcquireRequest))
-			results[i] = resultOf(granted, err)
-			if isChange {
-				hasChanged.Store(true)
-			}
-		})
+	claims := make([]leaseClaim, len(req.Claims))
+	for i, c := range req.Claims {
+		claims[i] = claimOf(c.Lease, c.AcquireRequest)
 	}
-	running.Wait()
-	if !hasChanged.Load() {
+	served := l.serveClaims(ctx, claims)
+	if !slices.ContainsFunc(served, func(s servedClaim) bool { return s.isChange }) {
 		server.OmitChange(ctx)
+	}
+	results := make([]api.ClaimResult, len(served))
+	for i := range served {
+		results[i] = served[i].result()
 	}
 	return api.ClaimsAnswer{Results: results}, nil
 }
 
-func resultOf(granted api.Granted, err error) api.ClaimResult {
-	if err != nil {
-		return api.ClaimResult{Status: server.StatusOf(err), Error: err.Error()}
+// serveClaims gives the plain claims to the group in one call. Each other claim gets a goroutine,
+// because it may have to stand back, or to offer its lease to the standbys.
+func (l *leaseRoutes) serveClaims(ctx context.Context, claims []leaseClaim) []servedClaim {
+	served := make([]servedClaim, len(claims))
+	plain := make([]leader.Claim, 0, len(claims))
+	positions := make([]int, 0, len(claims))
+	var running sync.WaitGroup
+	defer running.Wait()
+	for i := range claims {
+		c, s := &claims[i], &served[i]
+		if len(c.services) > 0 || c.checkNames() != nil {
+			running.Go(func() { s.granted, s.isChange, s.err = l.serveClaim(ctx, *c) })
+			continue
+		}
+		plain = append(plain, leader.Claim{Lease: c.lease, Holder: c.holder, TTL: c.ttl})
+		positions = append(positions, i)
 	}
-	return api.ClaimResult{Status: http.StatusOK, Granted: &granted}
+
+	limited, cancel := within(ctx, answerTime)
+	defer cancel()
+	for i, result := range l.group.TryAcquireAll(limited, plain) {
+		s := &served[positions[i]]
+		s.granted, s.isChange, s.err = l.settle(ctx, claims[positions[i]], result.Grant, result.Err)
+	}
+	return served
+}
+
+func (s *servedClaim) result() api.ClaimResult {
+	if s.err != nil {
+		return api.ClaimResult{Status: server.StatusOf(s.err), Error: s.err.Error()}
+	}
+	return api.ClaimResult{Status: http.StatusOK, Granted: &s.granted}
 }

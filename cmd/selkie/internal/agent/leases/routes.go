@@ -140,8 +140,8 @@ func (l *leaseRoutes) postLease(w http.ResponseWriter, r *http.Request) {
 // serveClaim acquires or renews one lease. isChange says that the request belongs in the log of
 // changes. Most do not, because holders and standbys repeat theirs for as long as they run.
 func (l *leaseRoutes) serveClaim(ctx context.Context, c leaseClaim) (_ api.Granted, isChange bool, _ error) {
-	if err := cmp.Or(checkHolderName(c.holder), checkLeaseName(c.lease)); err != nil {
-		return api.Granted{}, true, server.WithStatus(http.StatusBadRequest, "%w", err)
+	if err := c.checkNames(); err != nil {
+		return api.Granted{}, true, err
 	}
 	hidesService := l.services.NoteClaim(c.services)
 	c.abandoned = l.abandonedTokens(c.services)
@@ -152,8 +152,20 @@ func (l *leaseRoutes) serveClaim(ctx context.Context, c leaseClaim) (_ api.Grant
 	} else {
 		grant, err = l.try(ctx, c)
 	}
-	var granted api.Granted
-	isNew := false
+	granted, isNew, err := l.settle(ctx, c, grant, err)
+	return granted, isNew || hidesService, err
+}
+
+func (c leaseClaim) checkNames() error {
+	if err := cmp.Or(checkHolderName(c.holder), checkLeaseName(c.lease)); err != nil {
+		return server.WithStatus(http.StatusBadRequest, "%w", err)
+	}
+	return nil
+}
+
+// settle records what the voters have said about a claim, and returns the answer to its holder.
+// isNew says that the lease or its services are new. It waits only for a claim with services.
+func (l *leaseRoutes) settle(ctx context.Context, c leaseClaim, grant leader.Grant, err error) (granted api.Granted, isNew bool, _ error) {
 	switch {
 	case err == nil:
 		l.services.NoteGrant(c.services)
@@ -167,7 +179,7 @@ func (l *leaseRoutes) serveClaim(ctx context.Context, c leaseClaim) (_ api.Grant
 		l.local.end(c.lease, c.holder, regranted)
 		err = heldBy(grant.HeldBy)
 	}
-	return granted, isNew || hidesService, leaseError(err)
+	return granted, isNew, leaseError(err)
 }
 
 // abandonedTokens returns the value for [leaseClaim.abandoned].
