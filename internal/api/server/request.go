@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func accept(w http.ResponseWriter, r *http.Request, most int64, check bodyCheck)
 
 // checkBody reads and checks a body of at most most bytes. Its error has the status of the refusal.
 func checkBody(w http.ResponseWriter, r *http.Request, most int64, check bodyCheck) error {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
+	body, err := readAll(w, r, most)
 	if isRevoked(r) { // The token may have been revoked while the client held back its body.
 		return statusError{errRevoked, http.StatusUnauthorized} // The guard replaces the answer with its own.
 	}
@@ -70,6 +71,17 @@ func checkBody(w http.ResponseWriter, r *http.Request, most int64, check bodyChe
 		return invalid(err)
 	}
 	return nil
+}
+
+// readAll returns a body of at most most bytes. If its length is known, it allocates only once.
+func readAll(w http.ResponseWriter, r *http.Request, most int64) ([]byte, error) {
+	limited := http.MaxBytesReader(w, r.Body, most)
+	if r.ContentLength < bytes.MinRead || r.ContentLength > most {
+		return io.ReadAll(limited)
+	}
+	body := bytes.NewBuffer(make([]byte, 0, r.ContentLength+bytes.MinRead))
+	_, err := body.ReadFrom(limited)
+	return body.Bytes(), err
 }
 
 func invalid(err error) error { return WithStatus(http.StatusBadRequest, "invalid request: %w", err) }
@@ -159,6 +171,9 @@ var otherNames = map[string][]string{
 // mayMean reports whether an unknown parameter may be meant for a known one. A typo seldom changes
 // the first letter.
 func mayMean(unknown, known string) bool {
+	if known == "raw" {
+		return false // A listing is never raw, whatever else it is given.
+	}
 	if known == "complete" {
 		// Clients may send other names that begin with c, such as cb.
 		return strings.HasPrefix(unknown, "compl")

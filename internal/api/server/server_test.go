@@ -85,7 +85,7 @@ func TestMissingKeyIsUnknownUntilTheMapsHaveArrived(t *testing.T) {
 	defer h.Close()
 	wantStatus := func(ofLists, ofKey int) {
 		t.Helper()
-		for path, want := range map[string]int{"": ofLists, "/m": ofLists, "/m?key=k": ofKey} {
+		for path, want := range map[string]int{"": ofLists, "/m": ofLists, "/m?key=k": ofKey, "/m?key=k&raw": ofKey} {
 			if got, body := agenttest.Request(t, http.MethodGet, h.URL+"/api/v1/maps"+path, "", ""); got != want {
 				t.Errorf("maps%s: %d, want %d: %s", path, got, want, body)
 			}
