@@ -24,7 +24,7 @@ func (s *subject) changeIdentityAtSync(next *selkie.Node, meanwhile func()) (wri
 	after := server.New(next, server.Config{})
 	hasChanged := false
 	s.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		isWrite := r.Method == http.MethodPost
+		isWrite := r.Method != http.MethodGet
 		switch {
 		case hasChanged && isWrite:
 			*writes++
