@@ -8,7 +8,6 @@ import (
 	"iter"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -66,7 +65,7 @@ func (c *Client) Entry(ctx context.Context, name, key string) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	return get[Entry](ctx, c, path+"?key="+url.QueryEscape(key))
+	return c.getEntry(ctx, path, key)
 }
 
 // WatchMap returns all entries of a shared map, and then each change. The sequence ends after an
@@ -134,6 +133,12 @@ func (c *Client) write(ctx context.Context, name string, req api.WriteRequest, r
 	path, err := mapPath(name)
 	if err = cmp.Or(err, checkText(req.Key)); err != nil {
 		return err
+	}
+	if !req.Deleted && req.KeyBytes == nil {
+		err := c.putValue(ctx, path, req, result)
+		if !isTurnedAway(err) {
+			return err
+		}
 	}
 	return c.Call(ctx, http.MethodPost, path, req, result)
 }

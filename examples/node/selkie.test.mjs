@@ -7,9 +7,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import test from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Agent, lead, TooLargeError, watchMap } from './selkie.mjs';
+import { Agent, getValue, lead, setValue, TooLargeError, watchMap } from './selkie.mjs';
 
 /** @import { TestContext } from 'node:test' */
 /** @import { Lease } from './selkie.mjs' */
@@ -232,4 +233,39 @@ test('the token reaches no proxy that the environment names', LIMIT, async (t) =
   t.after(restore);
   await new Agent(await listen('agent'), { tokenFile }).call('GET', 'members');
   assert.deepEqual(receivers, ['agent']);
+});
+
+test('a value is read from bytes or JSON, and only the agent denies it', LIMIT, async (t) => {
+  /** @type {[number, string, string | Buffer][]} */
+  const answers = [
+    [200, 'application/octet-stream', Buffer.of(0xff)],
+    [200, 'application/json', '{"key":"k","value":"/w=="}'],
+    [404, 'application/json', '{"error":"there is no key k"}'],
+    [404, 'text/plain', '404 page not found'],
+    [503, 'application/json', '{"error":"the maps are not known yet"}'],
+  ];
+  const agent = await fakeAgent(t, (response, count) => {
+    const [status, type, body] = answers[count - 1] ?? [500, 'text/plain', ''];
+    response.writeHead(status, { 'content-type': type }).end(body);
+  });
+  assert.deepEqual(await getValue(agent, 'm', 'k'), Buffer.of(0xff));
+  assert.deepEqual(await getValue(agent, 'm', 'k'), Buffer.of(0xff));
+  assert.equal(await getValue(agent, 'm', 'k'), undefined);
+  await assert.rejects(getValue(agent, 'm', 'k'), { status: 404 });
+  await assert.rejects(getValue(agent, 'm', 'k'), { status: 503 });
+});
+
+test('a value is written in JSON if the agent does not know PUT', LIMIT, async (t) => {
+  /** @type {string[]} */
+  const requests = [];
+  const agent = await fakeAgent(t, async (response, count) => {
+    const body = await buffer(response.req);
+    requests.push(`${response.req.method} ${response.req.url} ${body}`);
+    response.writeHead(count === 1 ? 405 : 200).end('{}');
+  });
+  await setValue(agent, 'm', 'a&b', 'é', { sync: true });
+  assert.deepEqual(requests, [
+    'PUT /api/v1/maps/m?key=a%26b&sync=true é',
+    'POST /api/v1/maps/m {"key":"a&b","value":"w6k=","sync":true}',
+  ]);
 });
