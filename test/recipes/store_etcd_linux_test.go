@@ -165,6 +165,8 @@ func (s *etcdStore) watch() io.ReadCloser {
 	return response.Body
 }
 
+func (s *etcdStore) watchLines() io.ReadCloser { return s.watch() }
+
 // acquire renews the leases as etcd's client does: on one stream, three times in a TTL.
 func (s *etcdStore) acquire(server int, ids []int, ttl time.Duration) leaseClient {
 	seconds := int(ttl.Seconds())
