@@ -191,6 +191,26 @@ func BenchmarkEndpoints(b *testing.B) {
 	})
 }
 
+// BenchmarkForKey measures the choice among the instances of one member.
+func BenchmarkForKey(b *testing.B) {
+	for _, size := range []int{25, 250} {
+		member := pod(b, "host", 1, 1)
+		var endpoints []Endpoint
+		for i := range size {
+			ip := netip.AddrFrom4([4]byte{10, 2, 0, byte(i)})
+			endpoints = append(endpoints, Endpoint{Addr: netip.AddrPortFrom(ip, 8080), member: &member})
+		}
+		set := newEndpointSet(endpoints, nil, func() []*Member { return []*Member{&member} })
+		for _, count := range []int{3, size} {
+			b.Run(fmt.Sprint(count, " of ", size), func(b *testing.B) {
+				for b.Loop() {
+					set.ForKey("key", count)
+				}
+			})
+		}
+	}
+}
+
 // BenchmarkResolve measures what a caller does for a request, and what the first one does after a
 // change. One of the members is down, as is usual in a large cluster.
 func BenchmarkResolve(b *testing.B) {
