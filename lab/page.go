@@ -167,16 +167,10 @@ func (z *zoned) describeMaps(query url.Values) any {
 	if !query.Has("name") {
 		return sentences.ListMaps(map[string]int{"users": len(z.entries)})
 	}
-	sorted := func(yield func(string, []byte) bool) { // like the map of a node, it sorts for each reader
-		for _, key := range slices.Sorted(maps.Keys(z.entries)) {
-			wantsMore := yield(key, z.entries[key])
-			if !wantsMore {
-				return
-			}
-		}
-	}
+	get := func(key string) ([]byte, bool) { return z.entries[key], true }
+	source := sentences.MapSource{Keys: maps.Keys(z.entries), Size: len(z.entries), Get: get}
 	offset, _ := strconv.Atoi(query.Get("offset")) // Without one, it is 0.
-	return sentences.PageOfMap(query.Get("name"), sorted, sentences.MapQuery{
+	return sentences.PageOfMap(query.Get("name"), source, sentences.MapQuery{
 		Find: query["find"], Offset: offset, Whole: query.Get("whole"),
 	})
 }

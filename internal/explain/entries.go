@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -72,36 +73,63 @@ type MapQuery struct {
 	Whole  string // The value of this key is not cut. The key is written as in an [Entry].
 }
 
+// A MapSource gives access to a map, which may change meanwhile.
+type MapSource struct {
+	Keys iter.Seq[string] // The keys may come in any order.
+	Size int              // Size is about the number of keys.
+	Get  func(key string) (value []byte, exists bool)
+}
+
 // PageOfMap returns the page at the query's offset, or else the last page, of the entries that
-// match it.
-func PageOfMap(name string, entries iter.Seq2[string, []byte], query MapQuery) MapPage {
-	type entry struct {
-		key   string
-		value []byte
-	}
+// match it, sorted by key. It looks at every key, but sorts only those up to the page.
+func PageOfMap(name string, source MapSource, query MapQuery) MapPage {
 	page := MapPage{Shown: escape.Plain(name), Entries: []Entry{}, PerPage: entriesPerPage}
-	var chosen []entry
 	var texts []string
 	for _, text := range query.Find {
 		texts = append(texts, escape.Fold(text))
 	}
-	for key, value := range entries {
-		if len(texts) > 0 && !slices.ContainsFunc(texts, func(find string) bool { return keyContains(key, find) }) {
-			continue
+	// The limit keeps the sums within an int of 32 bits.
+	offset := min(query.Offset, math.MaxInt32/4) / entriesPerPage * entriesPerPage
+	lowest := lowestKeys{count: max(offset, 0) + entriesPerPage}
+	lowest.keys = make([]string, 0, min(2*lowest.count, source.Size))
+	for key := range source.Keys {
+		if len(texts) == 0 || slices.ContainsFunc(texts, func(find string) bool { return keyContains(key, find) }) {
+			page.Matches++
+			lowest.add(key)
 		}
-		if page.Matches%entriesPerPage == 0 && page.Matches <= query.Offset {
-			page.Offset = page.Matches
-			chosen = chosen[:0]
-		}
-		if len(chosen) < entriesPerPage {
-			chosen = append(chosen, entry{key, value})
-		}
-		page.Matches++
 	}
-	for _, e := range chosen {
-		page.Entries = append(page.Entries, describeEntry(e.key, e.value, query.Whole))
+	lowest.trim()
+	page.Offset = max(len(lowest.keys)-1, 0) / entriesPerPage * entriesPerPage
+	for _, key := range lowest.keys[page.Offset:] {
+		if value, exists := source.Get(key); exists {
+			page.Entries = append(page.Entries, describeEntry(key, value, query.Whole))
+		}
 	}
 	return page
+}
+
+// A lowestKeys finds the lowest count of any number of keys, and holds at most twice as many.
+type lowestKeys struct {
+	count    int
+	keys     []string
+	hasBound bool // Keys were dropped, and so is any that sorts after keys[count-1].
+}
+
+func (l *lowestKeys) add(key string) {
+	if l.hasBound && key > l.keys[l.count-1] {
+		return
+	}
+	l.keys = append(l.keys, key)
+	if len(l.keys) == 2*l.count {
+		l.trim()
+		l.hasBound = true
+	}
+}
+
+// trim leaves only the lowest keys, in order.
+func (l *lowestKeys) trim() {
+	slices.Sort(l.keys)
+	l.keys = l.keys[:min(len(l.keys), l.count)]
 }
 
 // keyContains reports whether a key contains a folded text, which may have the escapes that the

@@ -2,6 +2,10 @@ package explain
 
 import (
 	"fmt"
+	"iter"
+	"math"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,10 +28,41 @@ func TestValuesStayTextOrAreMarkedAsBinary(t *testing.T) {
 	}
 }
 
+func withoutValues(keys iter.Seq[string]) MapSource {
+	return MapSource{Keys: keys, Get: func(string) ([]byte, bool) { return nil, true }}
+}
+
+func TestPagesAreSortedWhateverTheOrderOfTheKeys(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, size := range []int{0, 1, 49, 50, 51, 99, 100, 101, 200, 1234} {
+		var keys []string
+		for _, i := range random.Perm(size) {
+			keys = append(keys, fmt.Sprint(i))
+		}
+		sorted := slices.Sorted(slices.Values(keys))
+		for _, offset := range []int{0, 49, 50, 75, 100, 600, 1200, math.MaxInt32} {
+			page := PageOfMap("m", withoutValues(slices.Values(keys)), MapQuery{Offset: offset})
+			var got []string
+			for _, e := range page.Entries {
+				got = append(got, e.Key)
+			}
+			first := min(offset, max(size-1, 0)) / 50 * 50
+			want := fmt.Sprint(size, first, sorted[first:min(first+50, size)])
+			assert.Equal(t, fmt.Sprint("the page at ", offset), fmt.Sprint(page.Matches, page.Offset, got), want)
+		}
+	}
+}
+
+func TestAPageLeavesOutAKeyThatIsDeletedMeanwhile(t *testing.T) {
+	get := func(key string) ([]byte, bool) { return nil, key != "a" }
+	page := PageOfMap("m", MapSource{Keys: slices.Values([]string{"b", "a"}), Get: get}, MapQuery{})
+	assert.Equal(t, "the entries", page.Entries, []Entry{{Key: "b"}})
+}
+
 func TestPagesOfAMap(t *testing.T) {
-	entries := func(yield func(string, []byte) bool) {
+	keys := func(yield func(string) bool) {
 		for i := range 120 {
-			yield(fmt.Sprintf("Key%03d", i), nil)
+			yield(fmt.Sprintf("Key%03d", i))
 		}
 	}
 	for _, c := range []struct {
@@ -40,7 +75,7 @@ func TestPagesOfAMap(t *testing.T) {
 		{"", 5000, "20 of 120 from 100: Key100"},
 		{"key11", 50, "10 of 10 from 0: Key110"},
 	} {
-		page := PageOfMap("m", entries, MapQuery{Find: []string{c.find}, Offset: c.offset})
+		page := PageOfMap("m", withoutValues(keys), MapQuery{Find: []string{c.find}, Offset: c.offset})
 		assert.Equal(t, "the page", fmt.Sprintf("%d of %d from %d: %s", len(page.Entries), page.Matches, page.Offset, page.Entries[0].Key), c.want)
 	}
 }
@@ -52,7 +87,7 @@ func TestKeysAreFoundAsTheyAreShown(t *testing.T) {
 		"می\u200cخواهم": "میخواهم",
 		"a\x1bb":        `a\x1b`,
 	} {
-		entries := func(yield func(string, []byte) bool) { _ = yield(key, nil) && yield("other", nil) }
-		assert.Equal(t, "the matches of "+find, PageOfMap("m", entries, MapQuery{Find: []string{find}}).Matches, 1)
+		keys := slices.Values([]string{key, "other"})
+		assert.Equal(t, "the matches of "+find, PageOfMap("m", withoutValues(keys), MapQuery{Find: []string{find}}).Matches, 1)
 	}
 }
