@@ -78,6 +78,8 @@ func (n *Node) SetServices(services []Service) error {
 	if err != nil {
 		return err
 	}
+	// TODO: A change of one instance resends all tags of the member. Sending only the difference
+	// needs a new item, and the whole tags for each member that lacks their previous version.
 	return n.metadata.SetOffers(offers)
 }
 
