@@ -30,9 +30,14 @@ func (n *Node) inspect(m delivery.Message) bool {
 		for _, p := range n.Problems() {
 			about.Problems = append(about.Problems, string(p.Kind))
 		}
+		about.IsAsker = m.From == about.Self
+		about.Zones = make(map[ID]string)
 		peers := 0
 		for member := range n.Members() {
 			about.Members = append(about.Members, swim.Member[ID]{ID: member.ID, State: member.State})
+			if zone, hasZone := member.Tag("zone"); hasZone {
+				about.Zones[member.ID] = zone
+			}
 			if isPeer(member) {
 				peers++
 			}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
@@ -31,6 +32,10 @@ func (a *app) doctorCommand() *cobra.Command {
 The first line is the headline of 'selkie top'. The other checks can find problems that it misses.
 
 Every active member tests UDP to all others, and TCP and a full-size packet to at most 6.
+Among more than 40 members, only this agent tests UDP to all. The others test up to 20
+each, across addresses and zones, so use 'selkie reachability' to find a single broken pair.
+Over TCP or TLS, each member of such a cluster tests only 3 others.
+
 The command compares their problems, clocks, keys, CAs, revocations and versions, and lists
 drains and the endpoints that are not usable. It also reports the agent's doubtful
 settings, failing event handlers, and seed sources that give no address. If the cluster
@@ -125,7 +130,7 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	asking.Go(func() { // A silent member then costs only one timeout.
 		accessErr = c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report)
 	})
-	answers, hasWaited, err := surveyInTurn(ctx, c, timeout)
+	answers, hasWaited, err := surveyBySize(ctx, c, e.Members, timeout)
 	asking.Wait()
 	if err == nil && hasWaited { // A member may have gone down meanwhile, and the survey skips it.
 		err = gatherView(ctx, c, e)
@@ -158,14 +163,34 @@ func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) err
 	return nil
 }
 
+// maxFullSurvey is the most active members among which the doctor tests all pairs.
+const maxFullSurvey = 40
+
+// errNoSample means that a member runs a release that cannot test a sample of the others.
+var errNoSample = errors.New("a member cannot test a sample")
+
+// surveyBySize tests all pairs of a small cluster, and a sample of those of a large one.
+func surveyBySize(ctx context.Context, c *client.Client, members []selkie.Member, timeout time.Duration) (answers []doctor.Answer, hasWaited bool, err error) {
+	active := slices.DeleteFunc(slices.Clone(members), func(m selkie.Member) bool { return !m.State.Active() })
+	if len(active) > maxFullSurvey {
+		answers, hasWaited, err = surveyInTurn(ctx, c, inspect.SampleQuestion, timeout)
+		// An agent of release 0.12 lets only an admin ask this question.
+		if !errors.Is(err, errNoSample) && statusOfRefusal(err) != http.StatusForbidden {
+			return answers, hasWaited, err
+		}
+	}
+	answers, hasWaitedAgain, err := surveyInTurn(ctx, c, inspect.SurveyQuestion, timeout)
+	return answers, hasWaited || hasWaitedAgain, err
+}
+
 // surveyWait is how long a command waits for the surveys of other readers.
 const surveyWait = 15 * time.Second
 
 // surveyInTurn waits for the survey of another reader, because an agent runs those one at a time.
-func surveyInTurn(ctx context.Context, c *client.Client, timeout time.Duration) (answers []doctor.Answer, hasWaited bool, err error) {
+func surveyInTurn(ctx context.Context, c *client.Client, question string, timeout time.Duration) (answers []doctor.Answer, hasWaited bool, err error) {
 	began := time.Now()
 	for {
-		answers, err = surveyAll(ctx, c, timeout)
+		answers, err = surveyAll(ctx, c, question, timeout)
 		if statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > surveyWait {
 			return answers, hasWaited, err
 		}
@@ -177,9 +202,9 @@ func surveyInTurn(ctx context.Context, c *client.Client, timeout time.Duration) 
 }
 
 // surveyAll makes all active members try the others, and returns their answers by address.
-func surveyAll(ctx context.Context, c *client.Client, timeout time.Duration) (answers []doctor.Answer, _ error) {
+func surveyAll(ctx context.Context, c *client.Client, question string, timeout time.Duration) (answers []doctor.Answer, _ error) {
 	began := time.Now()
-	for r, err := range c.Query(ctx, "", []byte(inspect.SurveyQuestion), timeout) {
+	for r, err := range c.Query(ctx, "", []byte(question), timeout) {
 		if err != nil {
 			return nil, err
 		}
@@ -188,6 +213,9 @@ func surveyAll(ctx context.Context, c *client.Client, timeout time.Duration) (an
 			answer.Survey = survey
 		} else if r.Error == "" {
 			answer.Error = "its answer is no survey"
+		}
+		if question == inspect.SampleQuestion && answer.Error == "" && answer.Paths == nil {
+			return nil, errNoSample
 		}
 		answers = append(answers, answer)
 	}

@@ -23,6 +23,10 @@ const (
 	// follow, with spaces between them. Without any it pings all members, unless that would take a
 	// handshake with each.
 	SurveyQuestion = "\x00selkie survey "
+	// SampleQuestion is like a SurveyQuestion without addresses, but only the member that asks pings
+	// all others. The rest ping about 20 each. Release 0.12 takes the word for an address, so its
+	// answer has no Paths.
+	SampleQuestion = SurveyQuestion + "sample"
 	// MaxSurveyed is the most addresses in a question.
 	MaxSurveyed = 24
 
@@ -82,6 +86,8 @@ type Node struct {
 	Try      func(swim.ID) Paths
 	Problems []string
 	Access   func(chain []byte) (Access, error)
+	Zones    map[swim.ID]string // It has the members with the tag zone.
+	IsAsker  bool               // The node has sent the question itself.
 
 	// SavesConnections says that the cluster is too large for every member to connect to all
 	// others.
@@ -97,6 +103,10 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 	addrs, isSurvey := strings.CutPrefix(string(question), SurveyQuestion)
 	if !isSurvey {
 		return json.Marshal(Version{n.Version})
+	}
+	isSample := string(question) == SampleQuestion
+	if isSample {
+		addrs = ""
 	}
 	named := strings.SplitN(addrs, " ", MaxSurveyed+1)
 	if len(named) > MaxSurveyed {
@@ -114,7 +124,11 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 			chosen = append(chosen, m)
 		}
 	}
-	pinged, tried := n.targets(chosen, n.SavesConnections && addrs == "")
+	ring := n.startingAfterSelf(chosen)
+	pinged, tried := targets(ring, n.SavesConnections && addrs == "")
+	if isSample && !n.IsAsker && !n.SavesConnections {
+		pinged = n.sample(ring)
+	}
 	if s.RTTs = n.pingAll(ctx, pinged); addrs == "" { // after the pings, which the streams of all would delay
 		s.Paths = n.tryAll(tried)
 	}
@@ -125,12 +139,17 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 	return json.Marshal(s)
 }
 
+// startingAfterSelf rotates sorted members, so that they begin with the one after our address.
+func (n Node) startingAfterSelf(members []swim.Member[swim.ID]) []swim.Member[swim.ID] {
+	first, _ := slices.BinarySearchFunc(members, n.Self.Addr(), func(m swim.Member[swim.ID], at swim.Addr) int { return m.ID.Addr().Compare(at) })
+	return slices.Concat(members[first:], members[:first])
+}
+
 // targets returns the members to ping, and those whose other paths are tried. The latter are the
 // active ones that follow our address, so in a cluster of any size each is tried equally often. If
 // isSparse, the pings end with them.
-func (n Node) targets(members []swim.Member[swim.ID], isSparse bool) (pinged, tried []swim.ID) {
-	first, _ := slices.BinarySearchFunc(members, n.Self.Addr(), func(m swim.Member[swim.ID], at swim.Addr) int { return m.ID.Addr().Compare(at) })
-	for _, m := range slices.Concat(members[first:], members[:first]) {
+func targets(ring []swim.Member[swim.ID], isSparse bool) (pinged, tried []swim.ID) {
+	for _, m := range ring {
 		if isSparse && len(tried) == maxHandshakes {
 			break
 		}

@@ -36,6 +36,7 @@ func TestReaderSendsOnlyDiagnosticQueriesAndReachesNoUnlistedRoute(t *testing.T)
 		s := withRoles(n, Config{Routes: Routes{"GET /api/v1/maps/unlisted": func(http.ResponseWriter, *http.Request) {}}})
 		const query = `POST query {"timeout_seconds":1,"payload_text":`
 		for request, want := range map[string]int{
+			query + `"\u0000selkie survey sample"}`:      http.StatusOK,
 			query + `"\u0000selkie survey "}`:            http.StatusOK,
 			query + `"\u0000selkie version"}`:            http.StatusOK,
 			query + `"\u0000selkie access \nreboot"}`:    http.StatusForbidden,

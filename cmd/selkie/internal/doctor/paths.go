@@ -81,7 +81,8 @@ func (c pathCheck) run(e *Evidence) (found []Finding) {
 	if why := e.lonely(); why != nil {
 		return why
 	}
-	paths := c.paths(e.surveys())
+	answers := e.surveys()
+	paths := c.paths(answers)
 	if len(paths) == 0 {
 		return skipped("no member has tried it")
 	}
@@ -107,6 +108,9 @@ func (c pathCheck) run(e *Evidence) (found []Finding) {
 			return fmt.Sprintf("from %s to %s (%s)", e.called(p.from), e.called(p.to), p.fault)
 		})
 		found = append(found, Finding{Level: Failure, Text: "it fails " + text, Remedy: c.between})
+	}
+	if possible := len(answers) * (len(answers) - 1); count < possible {
+		return access.OrFine(found, "%d of %d paths were tested, and none fails", count, possible)
 	}
 	return access.OrFine(found, "all %s", cli.CountOf(count, "path works", "paths work"))
 }

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/inspect"
+)
+
+// wantRow runs the doctor, and checks its exit code and a text in the rows of a check.
+func (s *subject) wantRow(wantCode int, check, text string) {
+	s.t.Helper()
+	code, out, _ := s.runWith("", "doctor")
+	hasRow := slices.ContainsFunc(strings.Split(out, "\n"), func(row string) bool {
+		return strings.Contains(row, " "+check+" ") && strings.Contains(row, text)
+	})
+	if code != wantCode || !hasRow {
+		s.t.Errorf("exit code %d; want %d, and %q for %s in:\n%s", code, wantCode, text, check, out)
+	}
+}
+
+// pingedPairs returns how many pairs the doctor's survey pings through an API.
+func pingedPairs(t *testing.T, node *selkie.Node, api http.Handler) (pairs int) {
+	c, err := client.New("http://localhost", client.Options{HTTPClient: &http.Client{Transport: &subject{api: api}}})
+	assert.Must(t, err)
+	answers, _, err := surveyBySize(t.Context(), c, slices.Collect(node.Members()), 10*time.Second)
+	assert.Must(t, err)
+	for _, a := range answers {
+		pairs += len(a.RTTs)
+	}
+	return pairs
+}
+
+func TestDoctorTestsAllPairsOfASmallCluster(t *testing.T) {
+	long.Only(t)
+	inCutCluster(t, maxFullSurvey, func(_ *testing.T, c cutCluster) {
+		c.wantRow(exit.Done, "udp", "all 1560 paths work")
+		c.wantRow(exit.Done, "tcp", "240 of 1560 paths were tested")
+	})
+}
+
+func TestDoctorFindsCutsInASampleOfALargeCluster(t *testing.T) {
+	long.Only(t)
+	const size = 60
+	inCutCluster(t, size, func(t *testing.T, c cutCluster) {
+		zones := make(map[netip.AddrPort]string)
+		for i, zone := range map[int]string{11: "b", 12: "b", 23: "c", 24: "c"} {
+			zones[c.nodes[i].Self().Addr()] = zone
+			assert.Must(t, c.nodes[i].SetTags(map[string]string{"zone": zone}))
+		}
+		time.Sleep(5 * time.Second)
+		assert.AtMost(t, "the pinged pairs", pingedPairs(t, c.node, c.api), 16*size)
+		c.wantRow(exit.Done, "udp", "of 3540 paths were tested")
+		c.wantSaid("", "reachability", "each reaches all others", true)
+
+		nodetest.Cut(c.network, simnet.UDP, func(from, to netip.AddrPort) bool { return zones[from]+zones[to] == "bc" })
+		c.wantRow(exit.Some, "udp", "it fails from")
+
+		lost := c.nodes[37].Self().Addr().String()
+		nodetest.Cut(c.network, simnet.UDP|simnet.TCP, nodetest.Around(lost))
+		c.wantRow(exit.Some, "members", lost)
+	})
+}
+
+func TestDoctorTestsAllPairsIfASampleIsNotUnderstood(t *testing.T) {
+	long.Only(t)
+	const size = maxFullSurvey + 1
+	encode := func(question string) []byte { return base64.StdEncoding.AppendEncode(nil, []byte(question)) }
+	sample := encode(inspect.SampleQuestion)
+	inCutCluster(t, size, func(t *testing.T, c cutCluster) {
+		for _, isRefused := range []bool{false, true} {
+			asked := 0
+			earlier := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				asked++
+				if isRefused && bytes.Contains(body, sample) {
+					server.Refuse(w, http.StatusForbidden, "this needs the role admin")
+					return
+				}
+				body = bytes.Replace(body, sample, encode(inspect.SurveyQuestion+"unknown"), 1)
+				r.Body = io.NopCloser(bytes.NewReader(body))
+				r.ContentLength = int64(len(body))
+				c.api.ServeHTTP(w, r)
+			})
+			assert.Equal(t, fmt.Sprint("the pairs, if refused is ", isRefused), pingedPairs(t, c.node, earlier), size*(size-1))
+			assert.Equal(t, "the surveys", asked, 2)
+		}
+	})
+}
