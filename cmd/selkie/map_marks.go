@@ -20,12 +20,8 @@ type markedEntry struct {
 	api.ExportMarks
 }
 
-func markEntries(entries []client.Entry) []markedEntry {
-	marked := make([]markedEntry, len(entries))
-	for i, e := range entries {
-		marked[i] = markedEntry{e, api.ExportMarks{IsBase64: e.ValueText == nil, IsLast: i == len(entries)-1}}
-	}
-	return marked
+func markEntry(e client.Entry, isLast bool) markedEntry {
+	return markedEntry{e, api.ExportMarks{IsBase64: e.ValueText == nil, IsLast: isLast}}
 }
 
 // checkBase64 returns an error if a value that was read as base64 may be meant as plain text.

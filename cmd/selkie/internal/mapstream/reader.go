@@ -1,5 +1,5 @@
-// Package mapstream decodes the API's stream of batches of a map entry by entry, so that its memory
-// does not depend on the size of a batch.
+// Package mapstream decodes the API's listings and streams of batches of a map entry by entry, so
+// that its memory does not depend on their size.
 package mapstream
 
 import (
