@@ -199,3 +199,64 @@ func FuzzRecords(f *testing.F) {
 		}
 	})
 }
+
+// repairInParts runs a repair of a with b that keeps several questions open, and takes their
+// answers in a random order.
+func (c *cluster) repairInParts(a, b, width int) {
+	c.t.Helper()
+	r := c.stores[a].NewRepair()
+	var open []*Repair
+	answers := make(map[*Repair][]byte)
+	ask := func(asker *Repair) {
+		answer, err := c.stores[b].Answer(c.clock(b), asker.Next(c.clock(a)))
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		open = append(open, asker)
+		answers[asker] = answer
+		c.bytes += len(answer)
+	}
+	for len(open) > 0 || !r.IsAtEnd() {
+		for len(open) < width {
+			part := r.Split(width - len(open))
+			if part == nil {
+				break
+			}
+			ask(part)
+		}
+		if len(open) == 0 {
+			ask(r)
+		}
+		i := c.rnd.IntN(len(open))
+		asker := open[i]
+		open = slices.Delete(open, i, i+1)
+		if err := asker.Handle(c.clock(a), answers[asker]); err != nil {
+			c.t.Fatal(err)
+		}
+		if asker != r {
+			r.Join(asker)
+		}
+	}
+	if r.Next(c.clock(a)) != nil {
+		c.t.Error("the repair has a question after its end")
+	}
+}
+
+func TestRepairInPartsMakesCopiesEqualAndFetchesEachEntryOnce(t *testing.T) {
+	const keys, size = 1500, 3000
+	c := newCluster(t, 2)
+	for i := range keys {
+		c.pass(time.Second)
+		c.set(0, fmt.Sprint(i), strings.Repeat("x", size))
+		if i%10 == 0 {
+			c.pass(time.Second)
+			c.set(1, fmt.Sprint(i), "later")
+			c.set(1, fmt.Sprint("own ", i), "only here")
+		}
+	}
+	c.bytes = 0
+	c.repairInParts(1, 0, 8)
+	if !c.areEqual() || c.bytes > keys*size*21/20 {
+		t.Errorf("the answers had %d bytes; equal: %v", c.bytes, c.areEqual())
+	}
+}

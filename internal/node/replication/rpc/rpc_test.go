@@ -236,3 +236,29 @@ func FuzzDatagrams(f *testing.F) {
 		}
 	})
 }
+
+// Rule W13.
+func TestOneRetriedStreamBringsAllLargeCallsBackFromDatagrams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &network{noStreams: true}
+		c := n.start(t)
+		wayAfterCall := func(ctx context.Context) paths.Way {
+			_, err := c.Call(ctx, member(1), make([]byte, 10*room), 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			way, _ := c.cfg.Paths.FirstWay(member(1), paths.Trial{Size: 10 * room, Room: room})
+			return way
+		}
+		if way := wayAfterCall(RetryingStreams(t.Context())); way != paths.Datagram {
+			t.Errorf("while streams are blocked, the way is %v", way)
+		}
+		n.noStreams = false
+		if way := wayAfterCall(t.Context()); way != paths.Datagram {
+			t.Errorf("without a retry, the way is %v", way)
+		}
+		if way := wayAfterCall(RetryingStreams(t.Context())); way != paths.Stream {
+			t.Errorf("after a retry, the way is %v", way)
+		}
+	})
+}
