@@ -255,10 +255,10 @@ func (j *Journal) err() error {
 }
 
 // Run writes queued records until stop is closed, and returns an error if any are unsaved then.
-// snapshot returns records that replace all records appended so far, and size is the approximate
-// size of the current snapshot in bytes.
-func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[]byte]) error {
-	j.compactAt = 2*int64(size) + slack
+// snapshot returns records that replace all records appended so far, and size estimates how many
+// bytes they would take.
+func (j *Journal) Run(stop <-chan struct{}, size func() int, snapshot func() iter.Seq[[]byte]) error {
+	j.compactAt = 2*int64(size()) + slack
 	for {
 		var compacted chan error
 		if j.compaction != nil {
@@ -280,7 +280,7 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 			rest = retry - coolDown(j.running()-began, stop)
 			chans.Signal(j.wake)
 		} else if j.compaction == nil && j.file.size > j.compactAt {
-			j.compact(snapshot)
+			j.compactIfSmaller(size(), snapshot)
 		}
 		select {
 		case <-time.After(rest):
@@ -288,6 +288,15 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 		case <-stop:
 		}
 	}
+}
+
+// compactIfSmaller begins a compaction, unless the file has grown only because its content has.
+func (j *Journal) compactIfSmaller(snapshotSize int, snapshot func() iter.Seq[[]byte]) {
+	if int64(snapshotSize) >= j.file.size {
+		j.compactAt = 2*j.file.size + slack
+		return
+	}
+	j.compact(snapshot)
 }
 
 // coolDown pauses after a failed attempt, even if callers wait, and returns the length of the pause.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -28,6 +29,8 @@ type table struct {
 	aside *Aside
 	close func() error
 
+	estimate atomic.Int64 // The journal takes this for the size of a snapshot.
+
 	mu      sync.Mutex
 	records map[byte][]byte
 	disk    func(size int) (int, error) // nil if it works
@@ -40,7 +43,7 @@ func open(t *testing.T, path string) *table {
 	x.Journal, x.aside, err = Open(Config{Running: stopwatch(), Path: path, Label: "shop", Load: x.load, Admit: x.admit})
 	assert.Must(t, err)
 	stop, done := make(chan struct{}), make(chan error)
-	go func() { done <- x.Run(stop, 0, x.snapshot) }()
+	go func() { done <- x.Run(stop, func() int { return int(x.estimate.Load()) }, x.snapshot) }()
 	x.close = sync.OnceValue(func() error { close(stop); return <-done })
 	t.Cleanup(func() { x.close() })
 	return x
@@ -200,6 +203,32 @@ func TestChangesAreSavedDuringACompaction(t *testing.T) {
 		wantSaved(t, path, "[a2 b2 c2]")
 		if file, _ := os.ReadFile(path); len(file) > slack {
 			t.Errorf("%d bytes after a compaction", len(file))
+		}
+	})
+}
+
+func TestFileThatGrowsWithItsContentIsNotWrittenAnew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path, _ := sample(t)
+		x := open(t, path)
+		sizeAfter := func(record string) int {
+			assert.Must(t, x.put(record+strings.Repeat("x", slack)).Sync(t.Context()))
+			time.Sleep(time.Second)
+			info, err := os.Stat(path)
+			assert.Must(t, err)
+			return int(info.Size())
+		}
+		synctest.Wait()
+		before, err := os.Stat(path)
+		assert.Must(t, err)
+		x.estimate.Store(2 * slack)
+		sizeAfter("a2")
+		after, err := os.Stat(path)
+		assert.Must(t, err)
+		assert.Equal(t, "the file is the same", os.SameFile(before, after), true)
+
+		for range 10 {
+			assert.AtMost(t, "the size after an overwrite", sizeAfter("a3"), 4*slack)
 		}
 	})
 }
