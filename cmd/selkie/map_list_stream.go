@@ -98,7 +98,7 @@ func (a *app) breakOffListing(out *spool, cause error) error {
 	if a.output == "jsonl" {
 		_ = out.put([]byte("{\n")) // The cause is the more useful error.
 	}
-	return fmt.Errorf("the listing is cut off: %w", cause)
+	return fmt.Errorf("the listing is cut off, which also happens if this command is suspended for a minute: %w", cause)
 }
 
 // formatListed appends an entry in the format of --output. The JSON is the same as that of printList.
