@@ -25,6 +25,14 @@ func (c connections) status() tcplink.Status {
 	return c.transport.Status()
 }
 
+// unusable returns why the transport cannot be used, or "".
+func (c connections) unusable() string {
+	if c.transport == nil {
+		return ""
+	}
+	return c.transport.Unusable()
+}
+
 func (c connections) peers() []tcplink.Peer {
 	if c.transport == nil {
 		return nil

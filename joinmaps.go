@@ -105,7 +105,7 @@ func (n *Node) takeMapsOf(ctx context.Context, theirs replica.Identity) error {
 		return &insight.ConflictError{Reason: err.Error(), Advice: keptAdvice}
 	}
 	if hasTaken {
-		n.loop.DoIfOpen(n.readiness.Restart)
+		n.loop.DoIfOpen(n.joining.Restart)
 		// The time tells two reports apart, even if neither names a backup.
 		when := time.Now().UTC().Format(time.RFC3339)
 		n.maps.reportSetAside("this member dropped its maps at "+when+", and took those of another cluster", file)

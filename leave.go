@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/replication"
+	"github.com/selkie-go/selkie/internal/status"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -129,7 +130,8 @@ func (n *Node) awaitRecipients(ctx context.Context) error {
 	searching, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
-		if n.loop.Await(searching, n.readiness.HasFoundNobody) == nil {
+		hasFoundNobody := func(s status.Status) bool { return s.Members.Reason == status.FoundNobody }
+		if n.joining.Await(searching, hasFoundNobody) == nil {
 			cancel(errFoundNobody)
 		}
 	}()
@@ -148,11 +150,11 @@ func (n *Node) findHeir(ctx context.Context) {
 	if n.maps.replicated.Status().Matches(0) {
 		return
 	}
-	var patience time.Duration
-	n.loop.DoIfOpen(func() {
+	patience := n.loop.Ask(func() time.Duration {
 		if n.core.NumActive() == 0 && n.discovery.CallSeeds() {
-			patience = n.core.Config().RoundTrip
+			return n.core.Config().RoundTrip
 		}
+		return 0
 	})
 	if patience == 0 {
 		return

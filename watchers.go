@@ -12,9 +12,10 @@ import (
 
 // members has the view of the members, and hands events to its watchers.
 type members struct {
-	current atomic.Pointer[view]
-	buffer  int           // events that a watcher may be behind
-	lost    atomic.Uint64 // how often a watcher fell behind
+	beforeChange func() // The loop calls it before it replaces the view.
+	current      atomic.Pointer[view]
+	buffer       int           // events that a watcher may be behind
+	lost         atomic.Uint64 // how often a watcher fell behind
 
 	owners   ownerCache
 	services serviceCache
@@ -37,6 +38,7 @@ type watcher struct {
 
 func newMembers(buffer int, v *view) *members {
 	m := &members{buffer: buffer, owners: ownerCache{includes: isActiveMember}, watchers: make(map[*watcher]struct{})}
+	m.beforeChange = func() {}
 	m.current.Store(v)
 	return m
 }
@@ -68,6 +70,7 @@ func (m *members) publishIfUnwatched(v *view) bool {
 }
 
 func (m *members) replace(v *view) {
+	m.beforeChange()
 	m.current.Store(v)
 	m.replaced.Notify()
 }

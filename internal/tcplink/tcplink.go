@@ -14,6 +14,8 @@ import (
 type Transport interface {
 	Attach(Node)
 	Status() Status
+	// Unusable returns the field of that name in the status, and is much cheaper.
+	Unusable() string
 	// HadHandshake reports whether a connection for datagrams is in its handshake, or has opened
 	// within a time.
 	HadHandshake(with netip.AddrPort, within time.Duration) bool

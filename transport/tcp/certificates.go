@@ -208,6 +208,21 @@ func (c *certificates) noteSuccess(with *conn) {
 	}
 }
 
+// whyUnusable says why our certificate is of no use, or returns "".
+func (c *certificates) whyUnusable() string {
+	c.mu.Lock()
+	s := c.latest
+	c.mu.Unlock()
+	return s.whyUnusable()
+}
+
+func (s *settings) whyUnusable() string {
+	if s.unusable == nil {
+		return ""
+	}
+	return "this member has a certificate " + describe(s.unusable, s.now()).Text
+}
+
 // report adds to a status when our certificate expires, why it is of no use, and all that is wrong.
 func (c *certificates) report(to *tcplink.Status) {
 	c.mu.Lock()
@@ -218,7 +233,7 @@ func (c *certificates) report(to *tcplink.Status) {
 	switch {
 	case s.unusable != nil:
 		why := describe(s.unusable, s.now())
-		to.Unusable = "this member has a certificate " + why.Text
+		to.Unusable = s.whyUnusable()
 		concerns = append(concerns, concern.OwnCertificate(why.Kind).With(to.Unusable))
 	case to.IsOverdue:
 		concerns = append(concerns, prefixed("this member has a certificate ", expiring(s.limit)))

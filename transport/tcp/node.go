@@ -50,6 +50,16 @@ func (s nodeSide) Status() tcplink.Status {
 	return status
 }
 
+func (s nodeSide) Unusable() (why string) {
+	if s.t.certs != nil {
+		why = s.t.certs.whyUnusable()
+	}
+	if why == "" && s.t.server != nil {
+		why, _ = s.t.server.whyNotServing()
+	}
+	return why
+}
+
 func (s nodeSide) Peers() (all []tcplink.Peer) {
 	for _, p := range s.t.peers.all() {
 		if pass := p.pass.Load(); pass != nil && p.peer != p.self {

@@ -13,7 +13,6 @@ import (
 	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -64,9 +63,9 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 		return nil, err
 	}
 	defer cancel()
-	report := s.insight.Report()
-	evidence.Incomplete = whyIncomplete(report.Why)
-	if report.Knowledge == insight.CutOff {
+	known := s.insight.Status()
+	evidence.Incomplete = whyIncomplete(known.Members.Why)
+	if known.IsCutOff() {
 		evidence.Incomplete = "it is cut off"
 	}
 	evidence.Members = s.askForAccess(ctx, s.possibleMembers(req.IgnoreLeft), question)

@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
-	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 // A complete listing tries up to maxSources members, and gives each pingTime to answer.
@@ -28,14 +28,9 @@ var errNoContact = errors.New("this member reaches none of the other members")
 // now. The states of the members would not show that: they lag behind a cut, and a member that is
 // back from one is alive long before it has copied what it missed.
 func (s *Server) catchUp(r *http.Request) error {
-	isPending := func(r insight.Report) bool { return r.IsAboutToKnow || (r.HasAnswer && r.Why != nil) }
-	report := s.insight.Report()
-	if isPending(report) {
-		s.waitWhile(r.Context(), api.KnowTime, isPending)
-		report = s.insight.Report()
-	}
-	if report.Why != nil {
-		return report.Why
+	isPassing := func(known status.Status) bool { return known.Members.Reason.IsPassing() }
+	if why := s.statusAfter(r, isPassing).Members.Why; why != nil {
+		return why
 	}
 	members := slices.Collect(s.node.Members())
 	if describe.AttendanceOf(members) == (describe.Attendance{}) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 // A member that is not sure of its cluster gives what it has, and denies nothing. If it is about to
@@ -37,27 +37,28 @@ func (s *Server) whileWaiting(ctx context.Context, limit time.Duration, wait fun
 	return wait(ctx)
 }
 
-// waitWhile waits for some time while the node's report satisfies a condition, and reports whether
+// waitWhile waits for some time while the node's status satisfies a condition, and reports whether
 // that has ceased.
-func (s *Server) waitWhile(ctx context.Context, limit time.Duration, isPending func(insight.Report) bool) bool {
+func (s *Server) waitWhile(ctx context.Context, limit time.Duration, holds func(status.Status) bool) bool {
 	err := s.whileWaiting(ctx, limit, func(ctx context.Context) error {
-		return s.insight.AwaitReport(ctx, func(r insight.Report) bool { return !isPending(r) })
+		return s.insight.AwaitStatus(ctx, func(known status.Status) bool { return !holds(known) })
 	})
 	return err == nil
 }
 
-func isAboutToKnow(r insight.Report) bool { return r.IsAboutToKnow }
-
-// bestReport returns the node's report, for which it waits if the node is about to know its
-// cluster.
-func (s *Server) bestReport(r *http.Request) insight.Report {
-	report := s.insight.Report()
-	if !report.IsAboutToKnow {
-		return report
+// statusAfter returns the node's status once a condition has ceased, or the time for that is up.
+func (s *Server) statusAfter(r *http.Request, holds func(status.Status) bool) status.Status {
+	if holds(s.insight.Status()) {
+		s.waitWhile(r.Context(), api.KnowTime, holds)
 	}
-	s.waitWhile(r.Context(), api.KnowTime, isAboutToKnow)
-	return s.insight.Report()
+	return s.insight.Status()
 }
+
+func isPending(known status.Status) bool { return known.Members.Extent == status.Pending }
+
+// bestStatus returns the node's status, for which it waits if the node is about to know its
+// cluster.
+func (s *Server) bestStatus(r *http.Request) status.Status { return s.statusAfter(r, isPending) }
 
 func refuseUnknown(w http.ResponseWriter, part string, why error) {
 	reason := strings.TrimPrefix(why.Error(), "selkie: ")

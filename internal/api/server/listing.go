@@ -11,14 +11,17 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 // incompleteHeader marks a listing of maps or services that may lack entries of the cluster.
 const incompleteHeader = "Selkie-Incomplete"
 
 // awaitsCopy reports whether a member has answered, and the node has not finished copying it.
-func awaitsCopy(r insight.Report) bool {
-	return r.HasAnswer && (r.LacksMaps || r.AwaitsList || r.IsAboutToKnow)
+// The member list counts too, because it follows the maps within a round trip.
+func awaitsCopy(known status.Status) bool {
+	members := known.Members.Reason
+	return known.Maps.Reason == status.CopyingMaps || members == status.AwaitingList || members == status.CatchingUp
 }
 
 // listMaps decides whether the member lists its maps. It calls read, which is told why the maps may
@@ -33,27 +36,26 @@ func (s *Server) listMaps(ctx context.Context, w http.ResponseWriter, read func(
 	defer cancel()
 	mayWait := true
 	for {
-		report := s.insight.Report() // Ask before reading the maps, so that they are at least as recent.
-		if !report.MayLackEntries {
+		known := s.insight.Status() // Ask before reading the maps, so that they are at least as recent.
+		if known.Maps.IsComplete() {
 			read("")
 			return true
 		}
-		if mayWait && awaitsCopy(report) {
+		if mayWait && awaitsCopy(known) {
 			mayWait = s.waitWhile(ctx, copyTime, awaitsCopy)
 			continue
 		}
-		hasPartOfFirstCopy := report.HasAnswer && report.LacksMaps && !report.HasSavedMaps
-		isFound := !hasPartOfFirstCopy && read(whyIncomplete(report.Why))
+		isFound := known.Maps.Extent != status.Absent && read(whyIncomplete(known.Maps.Why))
 		switch {
-		case !report.HasAnswer && s.insight.Report().HasAnswer:
+		case s.insight.Status().Maps.Reason != known.Maps.Reason:
 			// A copy may have begun while the maps were read, so they are read again.
 		case isFound:
 			w.Header().Set(incompleteHeader, "true")
 			return true
-		case mayWait && report.IsAboutToKnow:
-			mayWait = s.waitWhile(ctx, api.KnowTime, isAboutToKnow)
+		case mayWait && isPending(known):
+			mayWait = s.waitWhile(ctx, api.KnowTime, isPending)
 		default:
-			refuseUnknown(w, "maps", report.Why)
+			refuseUnknown(w, "maps", known.Maps.Why)
 			return false
 		}
 	}

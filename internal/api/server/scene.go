@@ -57,7 +57,7 @@ func (s *Server) sceneOf(inv *inventory, quote quoter, isFull bool) *explain.Sce
 	}
 	scene := s.events.History.Scene(time.Now(), members)
 	scene.Activity = &s.events.activity
-	for _, at := range s.insight.Report().Refused {
+	for _, at := range s.insight.Contact().Refused {
 		scene.Refused = append(scene.Refused, at.String())
 	}
 	return scene

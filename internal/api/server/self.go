@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
-	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/status"
 	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
@@ -35,7 +35,7 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 		Members:    describe.States(s.node.Members()),
 		Problems:   problems,
 		Incomplete: whyIncomplete(s.node.KnowsCluster()),
-		MayBeFirst: s.insight.Report().MayBeFirst,
+		MayBeFirst: s.insight.Status().Members.Reason == status.MayBeFirst,
 
 		MapsDir:           s.cfg.MapsDir,
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
@@ -102,10 +102,10 @@ func (s *Server) warnings() []api.Warning {
 	all := []api.Warning{}
 	if text := s.insight.FruitlessSeeds(); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
-	} else if r := s.insight.Report(); r.Knowledge == insight.Partial && !slices.ContainsFunc(s.node.Problems(), mayHinderJoining) { // A problem soon replaces this.
-		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + r.Why.Error()})
+	} else if members := s.insight.Status().Members; members.HasNotFoundCluster() && !slices.ContainsFunc(s.node.Problems(), mayHinderJoining) { // A problem soon replaces this.
+		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + members.Why.Error()})
 	}
-	if s.insight.Report().LacksFailures {
+	if s.insight.LacksFailures() {
 		all = append(all, api.Warning{Kind: api.WarningMembers, Text: lacksFailures})
 	}
 	if s.cfg.Warnings != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 type serviceQuery struct {
@@ -72,7 +73,7 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 // the first of its cluster. It returns nil for other queries and members, and instead of a list
 // without an endpoint, which would be a denial.
 func (s *Server) listFirstServices(q serviceQuery) []client.Service {
-	if q.name != "" || q.watch || !s.insight.Report().MayBeFirst {
+	if q.name != "" || q.watch || s.insight.Status().Members.Reason != status.MayBeFirst {
 		return nil
 	}
 	offers, err := s.readServices(q)
@@ -85,7 +86,7 @@ func (s *Server) listFirstServices(q serviceQuery) []client.Service {
 // awaitServices is like listServices, but waits instead of failing if the member is about to know.
 func (s *Server) awaitServices(r *http.Request, q serviceQuery) ([]client.Service, error) {
 	offers, err := s.listServices(q)
-	if err == nil || s.bestReport(r).Why != nil {
+	if err == nil || !s.bestStatus(r).Members.IsComplete() {
 		return offers, err
 	}
 	return s.listServices(q)
@@ -93,14 +94,14 @@ func (s *Server) awaitServices(r *http.Request, q serviceQuery) ([]client.Servic
 
 // listServices returns the answer to a query, or why the member does not know it.
 func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
-	report := s.insight.Report()        // Ask before reading the endpoints, so that they are at least as recent.
-	needsAll := q.name == "" || q.watch // A mirroring client would mistake our own offers for the full list.
-	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
-		return nil, report.Why
+	members := s.insight.Status().Members // Ask before reading the endpoints, so that they are at least as recent.
+	needsAll := q.name == "" || q.watch   // A mirroring client would mistake our own offers for the full list.
+	if members.Extent == status.Absent || (needsAll && !members.IsComplete()) {
+		return nil, members.Why
 	}
 	offers, err := s.readServices(q)
 	if err != nil {
-		return nil, cmp.Or(report.Why, err)
+		return nil, cmp.Or(members.Why, err)
 	}
 	return offers, nil
 }

@@ -77,8 +77,7 @@ type testimony struct {
 // runRound asks the witnesses about the members that are still doubted, and reports whether the
 // inquiry is over. It must not run on the loop.
 func (c *Checker) runRound(ctx context.Context, q *inquiry, witnesses []swim.ID, called time.Time) (isOver bool) {
-	var r round
-	c.loop.DoIfOpen(func() { r = c.beginRound(q, witnesses, called) })
+	r := c.loop.Ask(func() round { return c.beginRound(q, witnesses, called) })
 	t := c.askInTurn(ctx, q, r)
 	if t.outcome == noDoubts {
 		c.loop.DoIfOpen(func() { c.dismissMissing(q) })
@@ -107,8 +106,7 @@ func (c *Checker) runRound(ctx context.Context, q *inquiry, witnesses []swim.ID,
 // the members. It must not run on the loop.
 func (c *Checker) askInTurn(ctx context.Context, q *inquiry, r round) (t testimony) {
 	for _, witness := range r.witnesses {
-		var doubted []swim.Member[swim.ID]
-		c.loop.DoIfOpen(func() { doubted = slices.Collect(c.core.Doubted()) })
+		doubted := c.loop.Ask(func() []swim.Member[swim.ID] { return slices.Collect(c.core.Doubted()) })
 		if len(doubted) == 0 && r.standing != maybeCutOff {
 			return testimony{outcome: noDoubts}
 		}

@@ -66,8 +66,7 @@ func (d *Finder) awaitAnswer(ctx context.Context, seed swim.ID) (member swim.ID,
 // joinIfPasses returns the step that joins a stranger, if that one passes a screen.
 func (d *Finder) joinIfPasses(screen Screen) LateStep {
 	return func(ctx context.Context, at netip.AddrPort, member swim.ID) error {
-		var isStranger bool
-		d.loop.DoIfOpen(func() { isStranger = d.isStranger(member) })
+		isStranger := d.loop.Ask(func() bool { return d.isStranger(member) })
 		if !isStranger {
 			return nil
 		}

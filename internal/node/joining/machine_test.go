@@ -37,7 +37,7 @@ var (
 
 // lacksTagsOfBen lets a node join through Ann, whose list has Ben.
 func lacksTagsOfBen(r *rig) {
-	r.apply(hear(ann), hear(ben), lacksTags(ben, true), mapsOfAnn, listOf(ann))
+	r.apply(hear(ann), hear(ben), lacksTags(ben, true), mapsOfAnn, listFrom(ann))
 }
 
 var transitions = []transition{
@@ -61,7 +61,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J1 a node that was alone stops saying so when it has copied a cluster",
-		given: all(after(seedTime), hear(ann)), from: "joined, alone, catching up", input: all(listOf(ann), mapsOfAnn), to: "joined",
+		given: all(after(seedTime), hear(ann)), from: "joined, alone, catching up", input: all(listFrom(ann), mapsOfAnn), to: "joined",
 	},
 	{
 		name: "J2 seeds have time to answer",
@@ -218,7 +218,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J5 the list of the source ends the wait",
-		given: all(hear(ann), mapsOfAnn), from: "list", input: all(listOf(ann)), to: "joined",
+		given: all(hear(ann), mapsOfAnn), from: "list", input: all(listFrom(ann)), to: "joined",
 	},
 	{
 		name:  "J5 time does not replace the list",
@@ -255,16 +255,16 @@ var transitions = []transition{
 	},
 	{
 		name:  "J6 missing tags are fetched from the source",
-		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn), from: "list", input: all(listOf(ann)), to: "metadata",
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn), from: "list", input: all(listFrom(ann)), to: "metadata",
 		outputs: []string{"fetch tags from ann"},
 	},
 	{
 		name:  "J6 the last tags end the wait",
-		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listOf(ann)), from: "metadata", input: all(lacksTags(ann, false)), to: "joined",
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listFrom(ann)), from: "metadata", input: all(lacksTags(ann, false)), to: "joined",
 	},
 	{
 		name:  "J6 a member that appears after the list is not awaited",
-		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listOf(ann), lacksTags(ben, true), hear(ben)),
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listFrom(ann), lacksTags(ben, true), hear(ben)),
 		from:  "metadata", input: all(lacksTags(ann, false)), to: "joined",
 	},
 	{
@@ -354,13 +354,13 @@ var transitions = []transition{
 	},
 	{
 		name:  "J8 a node that is cut off later still knows its cluster",
-		given: all(silentSeeds, hear(ann), listOf(ann), mapsOfAnn), from: "joined",
+		given: all(silentSeeds, hear(ann), listFrom(ann), mapsOfAnn), from: "joined",
 		input: all(becomes(ann, swim.Down), after(time.Hour), hear(ann)), to: "joined, alone",
 		outputs: []string{"copy ann again"},
 	},
 	{
 		name:  "J9 catching up needs the list and the tags too",
-		given: all(refusingSeeds, hear(ben), lacksTags(ben, true), mapsOfBen, listOf(ben)), from: "joined, catching up",
+		given: all(refusingSeeds, hear(ben), lacksTags(ben, true), mapsOfBen, listFrom(ben)), from: "joined, catching up",
 		input: all(lacksTags(ben, false)), to: "joined",
 	},
 	{
@@ -409,12 +409,12 @@ var transitions = []transition{
 	},
 	{
 		name:  "J9 Join waits for its own seed",
-		given: all(hear(ann), listOf(ann), mapsOfAnn, hear(ben), joins(ben), mapsOfAnn, listOf(ann)), from: "joined, refreshing",
-		input: all(listOf(ben), mapsOfBen), to: "joined",
+		given: all(hear(ann), listFrom(ann), mapsOfAnn, hear(ben), joins(ben), mapsOfAnn, listFrom(ann)), from: "joined, refreshing",
+		input: all(listFrom(ben), mapsOfBen), to: "joined",
 	},
 	{
 		name:  "J9 Join gives up on a seed that sends nothing",
-		given: all(hear(ann), listOf(ann), mapsOfAnn, hear(ben), joins(ben), after(syncPatience-time.Millisecond)), from: "joined, refreshing",
+		given: all(hear(ann), listFrom(ann), mapsOfAnn, hear(ben), joins(ben), after(syncPatience-time.Millisecond)), from: "joined, refreshing",
 		input: all(after(time.Millisecond)), to: "joined",
 	},
 	{
@@ -433,44 +433,44 @@ var transitions = []transition{
 	},
 	{
 		name:  "J10 a node stops asking for the maps when it has them",
-		given: all(remembered(ann), hear(ben), after(time.Second), mapsOfBen, listOf(ben)), from: "joined",
+		given: all(remembered(ann), hear(ben), after(time.Second), mapsOfBen, listFrom(ben)), from: "joined",
 		input: all(after(time.Minute)), to: "joined",
 	},
 	{
 		name:  "J11 the list and the tags of a member that has joined count during the copy",
-		given: all(hear(ann), listOf(ann)), from: "maps", input: all(copyingAnn), to: "maps, has members",
+		given: all(hear(ann), listFrom(ann)), from: "maps", input: all(copyingAnn), to: "maps, has members",
 	},
 	{
 		name:  "J11 the list of a member that is joining does not count",
-		given: all(hear(ann), listOf(ann)), from: "maps", input: all(copying(Copy{From: ann})), to: "maps",
+		given: all(hear(ann), listFrom(ann)), from: "maps", input: all(copying(Copy{From: ann})), to: "maps",
 	},
 	{
 		name:  "J11 the list of a member that restarted alone beside an older one does not count",
-		given: all(hear(ann), hear(ben), listOf(ben)), from: "maps",
+		given: all(hear(ann), hear(ben), listFrom(ben)), from: "maps",
 		input: all(copying(Copy{From: ben, HasJoined: true, WasAlone: true})), to: "maps",
 	},
 	{
 		name:  "J11 the list must come from the member that is copied",
-		given: all(hear(ann), hear(ben), listOf(ben), copyingAnn), from: "maps",
-		input: all(listOf(ann)), to: "maps, has members",
+		given: all(hear(ann), hear(ben), listFrom(ben), copyingAnn), from: "maps",
+		input: all(listFrom(ann)), to: "maps, has members",
 	},
 	{
 		name:  "J11 the tags are awaited",
-		given: all(hear(ann), listOf(ann), lacksTags(ann, true), copyingAnn), from: "maps",
+		given: all(hear(ann), listFrom(ann), lacksTags(ann, true), copyingAnn), from: "maps",
 		input: all(lacksTags(ann, false)), to: "maps, has members",
 	},
 	{
 		name:  "J11 a member that joins later does not interrupt the answers",
-		given: all(hear(ann), listOf(ann), copyingAnn), from: "maps, has members",
+		given: all(hear(ann), listFrom(ann), copyingAnn), from: "maps, has members",
 		input: all(lacksTags(ben, true), hear(ben)), to: "maps, has members",
 	},
 	{
 		name:  "J11 the members of another cluster are awaited anew",
-		given: all(hear(ann), listOf(ann), copyingAnn), from: "maps, has members", input: all(restart), to: "maps",
+		given: all(hear(ann), listFrom(ann), copyingAnn), from: "maps, has members", input: all(restart), to: "maps",
 	},
 	{
 		name:  "J11 the copy ends as any other",
-		given: all(hear(ann), listOf(ann), copyingAnn), from: "maps, has members", input: all(mapsOfAnn), to: "joined",
+		given: all(hear(ann), listFrom(ann), copyingAnn), from: "maps, has members", input: all(mapsOfAnn), to: "joined",
 	},
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/status"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -146,20 +147,21 @@ func (r *rig) state() string {
 	if s.WasAlone {
 		name += ", alone"
 	}
-	if s.IsRefreshing && r.Knowledge() == Knows {
+	if s.IsRefreshing && r.Doubt() == status.None {
 		name += ", refreshing"
 	}
 	if r.HasMembersEarly() {
 		name += ", has members"
 	}
-	reasons := map[Knowledge]string{
-		AwaitingCall:     ", awaits a call",
-		SeedsAreSilent:   ", silent seeds",
-		MembersAreSilent: ", silent members",
-		SourceIsDown:     ", lost source",
-		CatchingUp:       ", catching up",
+	reasons := map[status.Reason]string{
+		status.MayBeFirst:       ", awaits a call",
+		status.AwaitingCall:     ", awaits a call",
+		status.SeedsAreSilent:   ", silent seeds",
+		status.MembersAreSilent: ", silent members",
+		status.SourceIsDown:     ", lost source",
+		status.CatchingUp:       ", catching up",
 	}
-	return name + reasons[r.Knowledge()]
+	return name + reasons[r.Doubt()]
 }
 
 // An input is something that happens to a node. The machine advances after each.
@@ -261,8 +263,8 @@ func copied(c Copy) input { return func(r *rig) { r.NoteCopy(c, r.now) } }
 
 func copying(c Copy) input { return func(r *rig) { r.NoteLongCopy(c, r.now) } }
 
-// listOf lets a member answer the questions for its list from now on.
-func listOf(id swim.ID) input { return func(r *rig) { r.answers[id] = true } }
+// listFrom lets a member answer the questions for its list from now on.
+func listFrom(id swim.ID) input { return func(r *rig) { r.answers[id] = true } }
 
 func lacksTags(id swim.ID, lacks bool) input { return func(r *rig) { r.lacksTags[id] = lacks } }
 

@@ -69,7 +69,7 @@ func inputOf(t *testing.T, words []string) []input {
 		"is heard":       all(hear(id)),
 		"goes down":      all(becomes(id, swim.Down)),
 		"leaves":         all(becomes(id, swim.Left)),
-		"sends its list": all(listOf(id)),
+		"sends its list": all(listFrom(id)),
 		"sends its tags": all(lacksTags(id, false)),
 		"has new tags":   all(lacksTags(id, true)),
 		"copy joined":    all(copied(Copy{From: id, HasJoined: true})),

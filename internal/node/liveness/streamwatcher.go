@@ -258,8 +258,7 @@ func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 // awaitGoodbyes waits for the last messages of the released streams, or for the context. It must
 // not run on the loop.
 func (h *streamWatcher) awaitGoodbyes(ctx context.Context) {
-	var all []<-chan struct{}
-	h.env.DoIfOpen(func() { all = slices.Clone(h.goodbyes) })
+	all := h.env.Ask(func() []<-chan struct{} { return slices.Clone(h.goodbyes) })
 	for _, written := range all {
 		select {
 		case <-written:

@@ -112,6 +112,12 @@ func (e *Env) do(f func(), isQuiet bool) error {
 // DoIfOpen runs f on the loop like Do, and does nothing if the node is closed.
 func (e *Env) DoIfOpen(f func()) { _ = e.Do(f) }
 
+// Ask runs f on the loop like Do, and returns its result. That is zero if the node is closed.
+func (e *Env) Ask[T any](f func() T) (result T) {
+	e.DoIfOpen(func() { result = f() })
+	return result
+}
+
 // DoErr runs f on the loop, and returns the error of f or [ErrClosed].
 func (e *Env) DoErr(f func() error) error { return e.doErr(f, false) }
 

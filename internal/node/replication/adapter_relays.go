@@ -48,10 +48,11 @@ func (c *Adapter) FindRelay(ctx context.Context, to swim.ID, question []byte, na
 // relaysFor returns the members that can relay a call to a target: the one that the core prefers,
 // which may be zero, and all others in a random order.
 func (c *Adapter) relaysFor(target swim.ID) (preferred swim.ID, others []swim.ID) {
-	c.loop.DoIfOpen(func() {
+	preferred = c.loop.Ask(func() swim.ID {
 		if id, ok := c.loop.Core().PreferredRelay(); ok && id != target {
-			preferred = id
+			return id
 		}
+		return swim.ID{}
 	})
 	isTaken := func(id swim.ID) bool { return id == target || id == preferred }
 	others = slices.DeleteFunc(c.Members().Active(), isTaken)

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/nameserver"
 	"github.com/selkie-go/selkie/internal/chans"
-	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 // A dnsService is the name server of an agent. Its port is open before the node starts, so that an
@@ -53,12 +53,12 @@ func (a *awaitedNode) set(node *selkie.Node) {
 
 func (a *awaitedNode) hasStarted() bool { return chans.IsClosed(a.started) }
 
-// Report implements [nameserver.Node].
-func (a *awaitedNode) Report() insight.Report {
+// Status implements [nameserver.Node].
+func (a *awaitedNode) Status() status.Status {
 	if !a.hasStarted() {
-		return insight.Report{Knowledge: insight.None, Why: errNotStarted}
+		return status.Stopped(errNotStarted)
 	}
-	return a.node.Report()
+	return a.node.Status()
 }
 
 var errNotStarted = errors.New("the node has not started")

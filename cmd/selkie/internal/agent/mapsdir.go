@@ -45,7 +45,7 @@ func (g *agent) warnIfOutdated() {
 // logRestoredMaps says where the node has loaded maps from, if it has any.
 func (g *agent) logRestoredMaps() {
 	switch {
-	case !g.insight.Report().HasSavedMaps:
+	case !g.insight.HasSavedMaps():
 	case g.process.DataDir != "":
 		g.log.Info("restored the maps", "dir", g.mapsDir)
 	default:

@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 // A Node is what a server needs of a [selkie.Node].
@@ -22,7 +23,7 @@ type Node interface {
 	Members() iter.Seq[selkie.Member]
 	Watch(ctx context.Context) iter.Seq[selkie.Event]
 	Resolve(ctx context.Context, name string) (selkie.EndpointSet, error)
-	Report() insight.Report
+	Status() status.Status
 }
 
 // Of returns a node in the form that a server needs.
@@ -33,11 +34,11 @@ type reportingNode struct {
 	insight insight.Node
 }
 
-// Report implements [Node].
-func (n reportingNode) Report() insight.Report { return n.insight.Report() }
+// Status implements [Node].
+func (n reportingNode) Status() status.Status { return n.insight.Status() }
 
-// reportFor is how long the result of [Node.Report] is used. Asking takes the time of the protocol.
-const reportFor = 100 * time.Millisecond
+// clusterPoll is how often a server looks whether its node knows the cluster by now.
+const clusterPoll = 100 * time.Millisecond
 
 // A directory has the services and members of a node in the form that answers need. It reads the
 // members again for the first question after an event, and makes the records of a service only when
@@ -48,9 +49,8 @@ type directory struct {
 	records sync.Map // of the serviceRecords that were asked for since the latest event, by name
 
 	mu      sync.Mutex
-	latest  *listing  // the latest one that was made, or nil
-	listing *listing  // nil while the node has no member list
-	asked   time.Time // for a report
+	latest  *listing // the latest one that was made, or nil
+	listing *listing // nil while the node has no member list
 }
 
 // serviceRecords are the records of one set of endpoints.
@@ -90,11 +90,11 @@ func (d *directory) find(n name, wantsPorts bool) (_ finding, isKnown bool) {
 	switch {
 	case n.form == formMember:
 		f.usable, f.isListed = l.members()[n.member]
-		return f, len(f.v4)+len(f.v6) > 0 || l.knowledge == insight.Full
+		return f, len(f.v4)+len(f.v6) > 0 || (l.known.Members.IsComplete() && !l.known.IsCutOff())
 	case n.form == formHost && d.isHost(l, n.host):
 		f.usable = recordsOfHost(n.host)
 	case n.form == formHost:
-		return f, !l.knowledge.IsIncomplete()
+		return f, l.known.Members.IsComplete()
 	}
 	return f, true
 }
@@ -139,8 +139,8 @@ func (d *directory) follow(ctx context.Context) {
 
 // awaitCluster returns when the node knows the members of its cluster, or when the context ends.
 func (d *directory) awaitCluster(ctx context.Context) {
-	for l := d.current(); l == nil || l.knowledge.IsIncomplete(); l = d.current() {
-		if chans.Sleep(ctx, reportFor) != nil {
+	for l := d.current(); l == nil || !l.known.Members.IsComplete(); l = d.current() {
+		if chans.Sleep(ctx, clusterPoll) != nil {
 			return
 		}
 	}
@@ -151,17 +151,13 @@ func (d *directory) current() *listing {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	hasChanged := !d.isFresh.Swap(true)
-	if !hasChanged && time.Since(d.asked) < reportFor {
-		return d.listing
-	}
-	report := d.node.Report() // first, so that the members are at least as recent
-	d.asked = time.Now()
-	if report.Knowledge == insight.None {
+	known := d.node.Status() // It is read first, so that the members are at least as recent.
+	if known.Members.Extent == status.Absent {
 		d.listing = nil
 		return nil
 	}
-	if hasChanged || d.listing == nil || d.listing.knowledge != report.Knowledge {
-		d.listing = newListing(slices.Collect(d.node.Members()), d.latest, report.Knowledge)
+	if hasChanged || d.listing == nil || d.listing.known != known {
+		d.listing = newListing(slices.Collect(d.node.Members()), d.latest, known)
 		d.latest = d.listing
 	}
 	return d.listing

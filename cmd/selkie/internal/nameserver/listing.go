@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/internal/status"
 )
 
 // A listing has the members and their offers at one moment. It never changes. Its functions serve
@@ -16,9 +16,7 @@ type listing struct {
 	offers map[netip.AddrPort]memberOffers
 	ports  portHistory
 	self   netip.Addr // This is the address of this member.
-	// knowledge says whether the node has found its cluster, and whether it would learn of a new
-	// member.
-	knowledge insight.Knowledge
+	known  status.Status
 
 	offered func() map[string]bool   // It has each NAME and LABEL.NAME that a listed member offers.
 	members func() map[string]usable // The keys are the names of the members.
@@ -39,14 +37,14 @@ type hosts struct {
 
 // newListing decodes only the members that differ from those in the previous listing, which may be
 // nil.
-func newListing(members []selkie.Member, previous *listing, knowledge insight.Knowledge) *listing {
+func newListing(members []selkie.Member, previous *listing, known status.Status) *listing {
 	if previous == nil {
 		previous = new(listing)
 	}
 	l := &listing{
-		offers:    make(map[netip.AddrPort]memberOffers, len(members)),
-		ports:     make(portHistory, len(previous.ports)),
-		knowledge: knowledge,
+		offers: make(map[netip.AddrPort]memberOffers, len(members)),
+		ports:  make(portHistory, len(previous.ports)),
+		known:  known,
 	}
 	for _, m := range members {
 		if m.Self {

@@ -48,7 +48,7 @@ func New(cfg Config) *Runner {
 	internals := insight.Of(cfg.Node)
 	for _, command := range cfg.OnEvent {
 		h := newHook(command, cfg.Log, cfg.Env)
-		h.isInformed = func() bool { return mayActOn(internals.Report(), started) }
+		h.isInformed = func() bool { return mayActOn(internals.Status(), internals.Contact(), started) }
 		h.isOutdated = func(e server.Event) bool { return isOutdated(cfg.Node, e) }
 		h.isPrivate = cfg.IsPrivate
 		h.useSnapshots(snapshotsOf(cfg.Node))

@@ -1,4 +1,4 @@
-package readiness_test
+package joining_test
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
-	"github.com/selkie-go/selkie/internal/node/readiness"
+	"github.com/selkie-go/selkie/internal/node/joining"
 )
 
 // Rule J5.
@@ -21,7 +21,7 @@ func TestListsAreComparedIfTheSourceRefusesItsList(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			nodetest.OnSimulatedLAN(t, 5, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 				source := nodes[0]
-				nodetest.Part[*readiness.Tracker](source).RefuseLists()
+				nodetest.Part[*joining.Tracker](source).RefuseLists()
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 				defer cancel()
 				go keepChangingTags(ctx, source)

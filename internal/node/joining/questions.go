@@ -1,13 +1,11 @@
-package readiness
+package joining
 
 import (
 	"context"
 	"encoding/binary"
 	"errors"
 
-	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -25,9 +23,6 @@ const (
 	forList = 8
 	forTags = 9
 )
-
-// maxList is the size in bytes of the longest list that is sent. It has about 50,000 members.
-const maxList = rpc.MaxSize / 2
 
 var (
 	errListTooLong = errors.New("the member list does not fit into an answer")
@@ -61,7 +56,7 @@ func (r *Tracker) Answer(question []byte) ([]byte, error) {
 }
 
 // ask sends a question of the machine, and later gives it the outcome. The loop calls it.
-func (r *Tracker) ask(q joining.Question) {
+func (r *Tracker) ask(q Question) {
 	var question []byte
 	fetch := r.fetchList
 	if q.ForTags {
@@ -81,7 +76,7 @@ func (r *Tracker) ask(q joining.Question) {
 func (r *Tracker) fetchTags(ctx context.Context, from swim.ID, question []byte) error {
 	entries, err := r.cfg.Call(ctx, from, question, 0)
 	switch {
-	case errors.Is(err, rpc.ErrRefused): // The member is there, and has nothing to give.
+	case errors.Is(err, r.cfg.Refused): // The member is there, and has nothing to give.
 		return nil
 	case err != nil:
 		return err
@@ -94,7 +89,7 @@ func (r *Tracker) fetchTags(ctx context.Context, from swim.ID, question []byte) 
 func (r *Tracker) fetchList(ctx context.Context, from swim.ID, question []byte) error {
 	answer, err := r.cfg.Call(ctx, from, question, 0)
 	switch {
-	case errors.Is(err, rpc.ErrRefused):
+	case errors.Is(err, r.cfg.Refused):
 		return r.compareLists(ctx, from)
 	case err != nil:
 		return err

@@ -1,4 +1,4 @@
-package readiness
+package joining
 
 import (
 	"net/netip"

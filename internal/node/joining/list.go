@@ -1,9 +1,8 @@
-package readiness
+package joining
 
 import (
 	"encoding/binary"
 
-	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/sketch"
 	"github.com/selkie-go/selkie/swim"
@@ -15,7 +14,7 @@ import (
 type memberList []swim.Member[swim.ID]
 
 // listOf returns the node itself, and the active members that it does not doubt.
-func listOf(core joining.Records) memberList {
+func listOf(core Records) memberList {
 	doubted := make(map[swim.ID]bool)
 	for m := range core.Doubted() {
 		doubted[m.ID] = true

@@ -1,8 +1,6 @@
-package readiness
+package joining
 
-import "github.com/selkie-go/selkie/internal/node/joining"
-
-// This file lets the goroutines that copy the maps use the [joining.Machine]. Its exported methods
+// This file lets the goroutines that copy the maps use the [Machine]. Its exported methods
 // implement the interface Joining of package replication. Those that wait for the loop return zero
 // values once the node is closed.
 
@@ -16,7 +14,7 @@ func (r *Tracker) publish() {
 }
 
 // Standing returns how far the node has joined. It does not wait.
-func (r *Tracker) Standing() joining.Standing { return *r.standing.Load() }
+func (r *Tracker) Standing() Standing { return *r.standing.Load() }
 
 // Changed returns a channel that is closed when the result of Standing next changes. It does not
 // wait.
@@ -24,13 +22,12 @@ func (r *Tracker) Changed() <-chan struct{} { return r.changed.Next() }
 
 // IsWaiting reports whether the node lacks the maps, and knows of a seed or a member that may have
 // them.
-func (r *Tracker) IsWaiting() (isWaiting bool) {
-	r.env.DoIfOpen(func() { isWaiting = !r.machine.Standing().HasMaps() && r.machine.IsWaiting(r.env.Clock()) })
-	return isWaiting
+func (r *Tracker) IsWaiting() bool {
+	return r.env.Ask(func() bool { return !r.machine.Standing().HasMaps() && r.machine.IsWaiting(r.env.Clock()) })
 }
 
 // NoteCopy tells the machine that the maps of a member have been copied.
-func (r *Tracker) NoteCopy(c joining.Copy) {
+func (r *Tracker) NoteCopy(c Copy) {
 	r.env.DoIfOpen(func() {
 		r.machine.NoteCopy(c, r.env.Clock())
 		r.publish()
@@ -38,24 +35,22 @@ func (r *Tracker) NoteCopy(c joining.Copy) {
 }
 
 // NoteLongCopy tells the machine that a copy of the maps goes on after its first batch.
-func (r *Tracker) NoteLongCopy(c joining.Copy) {
+func (r *Tracker) NoteLongCopy(c Copy) {
 	r.env.DoIfOpen(func() { r.machine.NoteLongCopy(c, r.env.Clock()) })
 }
 
 // BeginSearch returns the first step of a search for the cluster's maps.
-func (r *Tracker) BeginSearch() (next joining.Step) {
-	r.env.DoIfOpen(func() {
-		next = r.machine.BeginSearch(r.env.Clock())
-		r.publish()
+func (r *Tracker) BeginSearch() Step {
+	return r.env.Ask(func() Step {
+		defer r.publish()
+		return r.machine.BeginSearch(r.env.Clock())
 	})
-	return next
 }
 
 // ContinueSearch takes the outcome of the previous step of the search, and returns the next step.
-func (r *Tracker) ContinueSearch(o joining.Outcome) (next joining.Step) {
-	r.env.DoIfOpen(func() {
-		next = r.machine.ContinueSearch(o, r.env.Clock())
-		r.publish()
+func (r *Tracker) ContinueSearch(o Outcome) Step {
+	return r.env.Ask(func() Step {
+		defer r.publish()
+		return r.machine.ContinueSearch(o, r.env.Clock())
 	})
-	return next
 }

@@ -4,26 +4,12 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/status"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // This file decides whether a node knows enough of its cluster to answer a lookup with "not found"
 // (rules J8 and J9).
-
-// A Knowledge says whether a node knows its cluster, or why it does not.
-type Knowledge uint8
-
-// The results of [Machine.Knowledge]. All except StillJoining mean that the node has joined or
-// started a cluster.
-const (
-	StillJoining     Knowledge = iota
-	AwaitingCall               // There are no seeds or they refuse, but other members may be about to call.
-	SeedsAreSilent             // The seeds do not rule out a cluster that the node has not met.
-	MembersAreSilent           // The node has no seeds, and the members that it lists have not answered.
-	SourceIsDown               // The node has only its own copy, and a member that may know more is down.
-	CatchingUp                 // The node had started a cluster, and is copying another cluster that has turned up.
-	Knows
-)
 
 // callTime is how long the members of a cluster may take to contact a seed that they have lost.
 const callTime = 10 * time.Second
@@ -59,27 +45,30 @@ type refresh struct {
 	deadline swim.Instant // deadline is Never if seed is zero.
 }
 
-// Knowledge returns whether the node knows its cluster, as of the latest call of [Machine.Advance]
-// (rule J8).
-func (m *Machine) Knowledge() Knowledge {
+// Doubt returns why a node that has joined or started a cluster does not know that cluster, as of
+// the latest call of [Machine.Advance] (rule J8). It returns none for a node that is still joining.
+func (m *Machine) Doubt() status.Reason {
 	f := &m.founding
+	awaitsCall := f.proofAt != loop.Never || f.expectsCallUntil != 0
 	switch {
 	case m.Standing().Stage != Joined:
-		return StillJoining
+		return status.None
 	case m.isCatchingUp():
-		return CatchingUp
+		return status.CatchingUp
 	case f.isLone && f.lostSource != swim.ID{}:
-		return SourceIsDown
+		return status.SourceIsDown
 	case !f.isLone || f.hasProof:
-		return Knows
-	case f.proofAt != loop.Never, f.expectsCallUntil != 0:
-		return AwaitingCall
+		return status.None
+	case awaitsCall && m.cfg.Seeds.IsLooking():
+		return status.AwaitingCall
+	case awaitsCall:
+		return status.MayBeFirst
 	case m.cfg.Seeds.IsLooking():
-		return SeedsAreSilent
+		return status.SeedsAreSilent
 	case m.cfg.ListsOthers():
-		return MembersAreSilent
+		return status.MembersAreSilent
 	}
-	return Knows
+	return status.None
 }
 
 // LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part
@@ -131,7 +120,7 @@ func (m *Machine) followFounding(now swim.Instant) {
 	}
 	m.followLostSource()
 	m.followProof(now)
-	f.isAwaitingOthers = m.Knowledge() != Knows
+	f.isAwaitingOthers = m.Standing().Stage != Joined || m.Doubt() != status.None
 }
 
 // followLostSource stops missing a source once no other member is listed. If an operator has

@@ -1,0 +1,139 @@
+package joining
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/problem"
+	"github.com/selkie-go/selkie/internal/status"
+)
+
+// This file derives the status of a node from the machine and the other parts. It changes nothing.
+
+var complete = status.Part{Extent: status.Complete}
+
+// assess returns the present status, given the result of [Tracker.obstacle].
+func (r *Tracker) assess(obstacle string) status.Status {
+	unjoined, doubt := r.unjoinedBy(), r.machine.Doubt()
+	s := status.Status{Unready: r.whyUnready(obstacle, unjoined)}
+	s.Members = r.partOf(doubt)
+	s.Services = s.Members
+	if unjoined != status.None {
+		s.Members = r.membersWhileJoining(unjoined, s.Unready)
+		s.Services = r.servicesWhileJoining(s.Members, doubt)
+	}
+	s.Maps = r.mapsPart(doubt, s.Members.Why)
+	return s
+}
+
+// unjoinedBy returns why the node is not a member with the maps, the member list and the tags.
+func (r *Tracker) unjoinedBy() status.Reason {
+	switch stage := r.machine.Standing().Stage; {
+	case !r.core.Self().Active():
+		return status.Left
+	case stage == AwaitingMaps:
+		return r.lackOfMaps()
+	case stage == AwaitingList:
+		return status.AwaitingList
+	case stage == AwaitingMetadata:
+		return status.AwaitingTags
+	case r.isStillReturning():
+		return status.Returning
+	case !r.isReachable:
+		return status.Unreached
+	}
+	return status.None
+}
+
+func (r *Tracker) lackOfMaps() status.Reason {
+	if r.cfg.Discovery.HasHeard() {
+		return status.CopyingMaps
+	}
+	return status.Searching
+}
+
+// isStillReturning reports whether the node lacks news from an absence (rule A5). A witness tells
+// who has left, but only their last tags tell whether their services stay in use. Later
+// departures do not count, because there may be no end to them.
+func (r *Tracker) isStillReturning() bool {
+	_, lacksLastTags := r.cfg.Metadata.SoughtDeparture(r.returned)
+	return r.cfg.IsReturning() || lacksLastTags
+}
+
+// whyUnready returns the first condition of readiness that does not hold, or nil.
+func (r *Tracker) whyUnready(obstacle string, unjoined status.Reason) error {
+	const prefix = "selkie: not ready: "
+	switch {
+	case obstacle != "" && unjoined != status.Left:
+		return explanation(prefix + obstacle)
+	case unjoined != status.None:
+		return explanation(prefix + r.explain(unjoined))
+	}
+	return nil
+}
+
+// obstacle says what keeps the node from talking to other members, or returns "". Any goroutine may
+// call it.
+func (r *Tracker) obstacle(now time.Time) string {
+	return cmp.Or(r.cfg.Unusable(), r.cfg.Problems.Text(now, problem.Isolated), r.cfg.Problems.Text(now, problem.Unreachable))
+}
+
+// partOf returns the members of a node that has joined or started a cluster.
+func (r *Tracker) partOf(doubt status.Reason) status.Part {
+	if doubt == status.None {
+		return complete
+	}
+	return status.Part{Extent: extentOf(doubt), Reason: doubt, Why: explanation(r.explain(doubt))}
+}
+
+func extentOf(doubt status.Reason) status.Extent {
+	if doubt.IsPassing() {
+		return status.Pending
+	}
+	return status.Partial
+}
+
+// membersWhileJoining returns the members of a node that has not joined. It shows none, unless they
+// have arrived during a long copy of the maps (rule J11), or it has found nobody to join.
+func (r *Tracker) membersWhileJoining(unjoined status.Reason, why error) status.Part {
+	isStuck := r.machine.LacksProof() || r.machine.IsOutnumbered()
+	switch {
+	case unjoined == status.Left:
+	case r.machine.HasMembersEarly() && !r.isStillReturning():
+		return status.Part{Extent: status.Partial, Reason: status.CopyingMaps, Why: why}
+	case isStuck && !r.cfg.IsStrict && r.machine.HaveSeedsHadTime():
+		return status.Part{Extent: status.Partial, Reason: status.FoundNobody, Why: why}
+	}
+	return status.Part{Extent: status.Absent, Reason: unjoined, Why: why}
+}
+
+// servicesWhileJoining returns the services of a node that has not joined, or has left.
+func (r *Tracker) servicesWhileJoining(members status.Part, doubt status.Reason) status.Part {
+	services := members
+	switch {
+	case members.Reason == status.Left && r.machine.Standing().Stage == Joined:
+		services = r.partOf(doubt)
+		if !services.IsComplete() {
+			services.Extent = status.Partial // Nobody calls a node that has left.
+		}
+	case members.Reason == status.CopyingMaps && members.Extent == status.Partial:
+		services.Extent = status.Pending // A call of the program waits for as long as its context allows.
+	}
+	return services
+}
+
+// mapsPart returns the state of the maps. While no member has answered, the node shows what it has.
+// During a copy it shows saved maps, but never a part of its first copy.
+func (r *Tracker) mapsPart(doubt status.Reason, why error) status.Part {
+	switch {
+	case !r.machine.LacksMaps() && doubt == status.None:
+		return complete
+	case !r.machine.LacksMaps():
+		return status.Part{Extent: extentOf(doubt), Reason: doubt, Why: why}
+	case r.lackOfMaps() == status.Searching:
+		return status.Part{Extent: status.Partial, Reason: status.Searching, Why: why}
+	case r.cfg.HasSavedMaps():
+		return status.Part{Extent: status.Pending, Reason: status.CopyingMaps, Why: why}
+	}
+	return status.Part{Extent: status.Absent, Reason: status.CopyingMaps, Why: why}
+}
