@@ -2,10 +2,10 @@ module github.com/selkie-go/selkie/examples/raft
 
 go 1.27.0
 
-// Raft v1.8 needs a release of go-metrics with which raft-boltdb v2.3.1 does not compile.
+// raft-boltdb v2.3.1 does not compile with the release of go-metrics that Raft v1.8 needs.
 require (
-	github.com/hashicorp/raft v1.7.3
-	github.com/hashicorp/raft-boltdb/v2 v2.3.1
+	github.com/hashicorp/raft v1.8.0
+	github.com/hashicorp/raft-boltdb/v2 v2.3.0
 	github.com/selkie-go/selkie v0.0.0
 )
 
@@ -15,7 +15,7 @@ require (
 	github.com/fatih/color v1.19.0 // indirect
 	github.com/hashicorp/go-hclog v1.6.3 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
-	github.com/hashicorp/go-metrics v0.5.4 // indirect
+	github.com/hashicorp/go-metrics v0.7.0 // indirect
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/mattn/go-colorable v0.1.17 // indirect
