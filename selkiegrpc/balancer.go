@@ -10,9 +10,12 @@ import (
 	"google.golang.org/grpc/balancer/base"
 	"google.golang.org/grpc/balancer/endpointsharding"
 	"google.golang.org/grpc/balancer/pickfirst"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/balance"
 )
 
 type contextKey struct{}
@@ -77,7 +80,7 @@ func (r router) UpdateClientConnState(state balancer.ClientConnState) error {
 type routingConn struct {
 	balancer.ClientConn
 	routes atomic.Pointer[routes] // The routes are nil unless our resolver is in use.
-	load   load
+	load   balance.Load
 }
 
 // UpdateState implements [balancer.ClientConn].
@@ -107,7 +110,7 @@ func (c *routingConn) UpdateState(state balancer.State) {
 // A picker chooses the connection for each call. It never changes.
 type picker struct {
 	routes
-	load        *load
+	load        *balance.Load
 	connections map[netip.AddrPort]balancer.State // The key is the endpoint's address.
 	ready       []netip.AddrPort                  // The connections to these addresses are ready.
 	fallback    balancer.Picker                   // The fallback waits or fails while no connection is ready.
@@ -120,7 +123,7 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 		return p.pickInTurn(info)
 	}
 	endpoints := p.set.ForKey(key, maxTries)
-	p.load.passOver(endpoints)
+	p.load.PassOver(endpoints)
 	for i, e := range endpoints {
 		connection, isKnown := p.connections[e.Addr]
 		switch {
@@ -138,7 +141,7 @@ func (p *picker) pickInTurn(info balancer.PickInfo) (balancer.PickResult, error)
 	if len(p.ready) == 0 {
 		return p.fallback.Pick(info)
 	}
-	return p.pickAt(p.load.choose(p.ready, info.FullMethodName), info)
+	return p.pickAt(p.load.Choose(p.ready, info.FullMethodName), info)
 }
 
 // pickAt picks the connection to an address, and counts the call until it is done.
@@ -147,10 +150,15 @@ func (p *picker) pickAt(addr netip.AddrPort, info balancer.PickInfo) (balancer.P
 	if err != nil {
 		return result, err
 	}
-	call := p.load.begin(target{addr, info.FullMethodName})
+	call := p.load.BeginMethod(addr, info.FullMethodName)
 	childDone := result.Done
 	result.Done = func(outcome balancer.DoneInfo) {
-		p.load.end(call, outcome)
+		call.End(balance.Outcome{
+			// A stream that the caller ends by cancelling it was answered too, if anything has arrived.
+			IsAnswered:  outcome.BytesReceived,
+			HasFailed:   outcome.Err != nil,
+			HasTimedOut: status.Code(outcome.Err) == codes.DeadlineExceeded,
+		})
 		if childDone != nil {
 			childDone(outcome)
 		}

@@ -1,4 +1,4 @@
-package selkiehttp
+package balance
 
 import (
 	"net/netip"

@@ -1,4 +1,4 @@
-package selkiegrpc
+package balance
 
 import (
 	"net/netip"
@@ -6,8 +6,6 @@ import (
 
 	"github.com/selkie-go/selkie"
 )
-
-// This is a copy of a file of package selkiehttp, because this module may import nothing internal.
 
 // An endpoint hangs once it has answered nothing for hungTime, and hungCalls calls have timed out
 // meanwhile. A key that moves loses its warm cache, so this needs more evidence than being behind.

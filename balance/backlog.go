@@ -1,8 +1,6 @@
-package selkiehttp
+package balance
 
 import "time"
-
-// Module selkiegrpc has a copy of this file, because it may import nothing internal.
 
 // A target is behind if behindCalls calls are unanswered, and the first of them is behindTime old.
 // It then gets one call in each probeInterval, which shows when it has recovered.
