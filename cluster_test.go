@@ -7,9 +7,11 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/viewtest"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -44,9 +46,8 @@ func TestCatchUpComparesAFewTimes(t *testing.T) {
 func TestCatchUpNeedsOurWire(t *testing.T) {
 	for wire, want := range map[Wire][]ID{WireCompact: {parttest.Ann}, WireFoca: nil} {
 		client, p := parttest.IdleClient(t)
-		d := viewOf(0).edit()
-		d.set(Member{ID: parttest.Ann})
-		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, client: client, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
+		members := view.NewFeed(1, viewtest.Of(view.Member{ID: parttest.Ann}), func() {})
+		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, client: client, members: members, catchUp: catchUp{left: 1}}).compareMembers()
 		assert.Equal(t, wire.String(), parttest.TakeReceivers(p.Loop), want)
 	}
 }

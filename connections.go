@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/problem"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -75,19 +76,19 @@ func (c connections) noteLoad(core loop.Core, budget *pace.Budget) {
 
 // attach gives the transport access to the member list, and callbacks for broken connections and
 // incompatible peers.
-func (c connections) attach(view func() *view, hasKey func() bool, users *link.Users, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
+func (c connections) attach(members *view.Feed, hasKey func() bool, users *link.Users, broken func(ID), stranger func(netip.AddrPort, tcplink.Kind)) {
 	if c.transport == nil {
 		return
 	}
 	c.transport.Attach(tcplink.Node{
-		Addr:     func() netip.AddrPort { return view().self.Addr() },
-		IsMember: func(at netip.AddrPort) bool { return view().isActive(at) },
+		Addr:     func() netip.AddrPort { return members.View().Self().Addr() },
+		IsMember: func(at netip.AddrPort) bool { return members.View().IsActive(at) },
 		Stranger: stranger,
 		HasKey:   hasKey,
 		Users:    users,
 		Broken: func(at netip.AddrPort) {
 			id, _ := identity.At(at, 0) // no member has the zero identity
-			if m, ok := view().find(id.Addr()); ok && !m.Self {
+			if m, ok := members.View().Find(id.Addr()); ok && !m.Self {
 				broken(m.ID)
 			}
 		},

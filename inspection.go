@@ -33,12 +33,12 @@ func (n *Node) inspect(m delivery.Message) bool {
 		about.IsAsker = m.From == about.Self
 		about.Zones = make(map[ID]string)
 		peers := 0
-		for member := range n.Members() {
+		for member := range n.members.View().All() {
 			about.Members = append(about.Members, swim.Member[ID]{ID: member.ID, State: member.State})
 			if zone, hasZone := member.Tag("zone"); hasZone {
 				about.Zones[member.ID] = zone
 			}
-			if isPeer(member) {
+			if member.IsPeer() {
 				peers++
 			}
 		}
@@ -59,7 +59,7 @@ func (n *Node) inspect(m delivery.Message) bool {
 func (n *Node) access(chain []byte) (a inspect.Access, err error) {
 	err = n.loop.Do(func() { a.Keys, a.Retired = n.credentials.KeyNames(), n.credentials.Retired() })
 	for _, state := range []State{Down, Left} {
-		for m := range n.Members() {
+		for m := range n.members.View().All() {
 			if m.State == state && len(a.Absent) < inspect.MaxAbsent {
 				a.Absent = append(a.Absent, inspect.Absent{Name: fmt.Sprintf("%.256s", m.Name()), Addr: m.Addr(), HasLeft: state == Left})
 			}

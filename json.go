@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/internal/wallclock"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -91,11 +91,11 @@ func (k EventKind) MarshalText() ([]byte, error) { return []byte(k.String()), ni
 
 // UnmarshalText reads what MarshalText returns.
 func (k *EventKind) UnmarshalText(text []byte) error {
-	i := slices.Index(eventNames[:], string(text))
-	if i < 0 {
+	kind, ok := view.EventKindNamed(string(text))
+	if !ok {
 		return fmt.Errorf("selkie: no event is called %q", text)
 	}
-	*k = EventKind(i)
+	*k = EventKind(kind)
 	return nil
 }
 

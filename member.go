@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -57,20 +58,11 @@ func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
 // a suspect for [swim.Config.RestartGrace]. If the suspicion came first, there is a second
 // [EventSuspect]. A member behind a proxy whose port was closed for a moment refutes the suspicion.
 func (m Member) Gone() bool {
-	return (m.State == Suspect || m.State == Down) && m.sawCause() && m.Cause.Proof == swim.ProofRefused
+	return m.Cause != nil && !m.Cause.isInherited && view.ProvesGone(m.State, m.Cause.Proof)
 }
 
 // String returns the address and the state.
 func (m Member) String() string { return fmt.Sprintf("%v %v", m.Addr(), m.State) }
-
-// same reports whether two records are equal, apart from Since.
-func (m Member) same(o Member) bool {
-	m.Since = o.Since
-	return m == o
-}
-
-// isPeer reports whether m is an active member other than this node.
-func isPeer(m Member) bool { return m.State.Active() && !m.Self }
 
 // Name returns the name from the [Config] of the member. It is empty if there is none.
 //
@@ -85,3 +77,24 @@ func (m Member) Tag(key string) (value string, ok bool) { return m.metadata.Tag(
 
 // Tags returns the tags of the member, sorted by key.
 func (m Member) Tags() iter.Seq2[string, string] { return m.metadata.Tags() }
+
+// publicMember converts a record of the view. It must stay small enough to be inlined, so that a
+// range over the members copies each of them only once.
+func publicMember(r *view.Member) Member {
+	var cause *Cause
+	if r.Cause != nil {
+		cause, _ = r.Cause.Public.(*Cause)
+	}
+	return Member{
+		ID: r.ID, Incarnation: r.Incarnation, State: r.State, Self: r.Self,
+		BeganEarlier: r.BeganEarlier, NeverMet: r.NeverMet, Since: r.Since, Cause: cause, metadata: r.Metadata,
+	}
+}
+
+// record is the reverse of publicMember.
+func (m Member) record() view.Member {
+	return view.Member{
+		ID: m.ID, Incarnation: m.Incarnation, State: m.State, Self: m.Self,
+		BeganEarlier: m.BeganEarlier, NeverMet: m.NeverMet, Since: m.Since, Cause: m.Cause.record(), Metadata: m.metadata,
+	}
+}

@@ -1,95 +1,31 @@
 package selkie
 
 import (
-	"context"
 	"net/netip"
+	"reflect"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/viewtest"
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/swim"
 )
 
-func TestNewWatcherGetsASnapshotFirst(t *testing.T) {
-	f := newMembers(4, viewOf(3))
-	w := f.subscribe()
-	f.publish(viewOf(4), eventAbout(3))
-	got := f.take(w, nil)
-	if len(got) != 1 || got[0].Kind != EventSnapshot || len(got[0].Members) != 4 {
-		t.Errorf("got %v, want one snapshot of 4 that the event is part of", got)
-	}
-}
-
-func TestWatcherGetsEveryEventInOrder(t *testing.T) {
-	f := newMembers(4, viewOf(0))
-	w := f.subscribe()
-	memory := f.take(w, nil)
-	next := 0
-	for range 10 {
-		for range 3 {
-			f.publish(viewOf(0), eventAbout(next))
-			next++
-		}
-		memory = f.take(w, memory)
-		for i, e := range memory {
-			if want := memberAt(next - 3 + i); e.Member != want || len(memory) != 3 {
-				t.Fatalf("event %d of %d is about %v, want %v", i, len(memory), e.Member, want)
-			}
-		}
-	}
-}
-
-func TestWatcherThatFellBehindGetsASnapshotInstead(t *testing.T) {
-	f := newMembers(4, viewOf(0))
-	w := f.subscribe()
-	f.take(w, nil)
-	for i := range 5 {
-		f.publish(viewOf(i+1), eventAbout(i))
-	}
-	got := f.take(w, nil)
-	if len(got) != 1 || got[0].Kind != EventSnapshot || len(got[0].Members) != 5 {
-		t.Errorf("got %v, want one snapshot of 5", got)
-	}
-	f.publish(viewOf(6), eventAbout(5))
-	if got := f.take(w, nil); len(got) != 1 || got[0].Kind != EventUp {
-		t.Errorf("got %v, want the event after the snapshot", got)
-	}
-	if f.lost.Load() != 1 {
-		t.Errorf("%d times behind, want 1", f.lost.Load())
-	}
-}
-
-func TestEventKindsHaveNames(t *testing.T) {
-	seen := make(map[string]bool)
-	for k := range numEventKinds {
-		if name := k.String(); name == "" || seen[name] {
-			t.Errorf("kind %d is called %q", uint8(k), name)
-		}
-		seen[k.String()] = true
-	}
-}
-
-func TestWatcherMayBeAWholeBufferBehind(t *testing.T) {
-	m := newMembers(1, viewOf(0))
-	w := m.subscribe()
-	m.take(w, nil)
-	m.publish(m.view(), eventAbout(1))
-	m.unsubscribe(w)
-	m.publish(m.view(), eventAbout(2))
-	assert.Equal(t, "events", m.take(w, nil), eventAbout(1))
-}
-
 func TestOnlyKnownEventKindsAreReadFromText(t *testing.T) {
-	for kind := range numEventKinds + 1 {
+	for kind := range EventConflict + 2 {
 		var got EventKind
 		err := got.UnmarshalText([]byte(kind.String()))
-		assert.Equal(t, kind.String(), err == nil && got == kind, kind < numEventKinds)
+		assert.Equal(t, kind.String(), err == nil && got == kind, kind <= EventConflict)
 	}
 }
 
 func TestMembersAreFoundByName(t *testing.T) {
-	d := (&view{}).edit()
+	d := new(view.View).Edit()
 	for i, m := range []struct {
 		name  string
 		state State
@@ -98,9 +34,9 @@ func TestMembersAreFoundByName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.set(Member{ID: id, State: m.state, metadata: metadata.Encode(m.name, nil, nil)})
+		d.Set(view.Member{ID: id, State: m.state, Metadata: metadata.Encode(m.name, nil, nil)})
 	}
-	n := &Node{members: newMembers(1, d.done())}
+	n := &Node{members: view.NewFeed(1, d.Done(), func() {})}
 	for name, want := range map[string]string{"web": parttest.Addr(1), "db": parttest.Addr(3)} {
 		if m, ok := n.MemberNamed(name); !ok || m.Addr().String() != want {
 			t.Errorf("%s is %v, %v, want %s", name, m, ok, want)
@@ -111,17 +47,107 @@ func TestMembersAreFoundByName(t *testing.T) {
 	}
 }
 
-func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var got []int
-	watch(ctx, parttest.IdleLoop(t).Env, nil, func() []int { return []int{1, 2} }, func(i int) bool {
-		got = append(got, i)
-		cancel()
-		return true
+func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{Protocol: swim.Config{ForgetAfter: time.Hour}})
+		parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann), parttest.Left(parttest.Ann))
+		turns(t, n, time.Second)
+		assert.Must(t, n.publisher.Forget(parttest.Ann))
+		turns(t, n, time.Hour+time.Minute)
+		if kept := slices.Collect(n.publisher.Forgotten()); len(kept) > 0 {
+			t.Errorf("still kept: %v", kept)
+		}
 	})
-	assert.Equal(t, "items", got, []int{1})
 }
 
-// eventAbout is the event number n of a test.
-func eventAbout(n int) []Event { return []Event{{Kind: EventUp, Member: memberAt(n)}} }
+func TestPublicEventKindsAreThoseOfTheView(t *testing.T) {
+	for public, kind := range map[EventKind]view.EventKind{
+		EventSnapshot:  view.EventSnapshot,
+		EventUp:        view.EventUp,
+		EventDown:      view.EventDown,
+		EventLeft:      view.EventLeft,
+		EventRestarted: view.EventRestarted,
+		EventSuspect:   view.EventSuspect,
+		EventRefuted:   view.EventRefuted,
+		EventUpdated:   view.EventUpdated,
+		EventForgotten: view.EventForgotten,
+		EventActive:    view.EventActive,
+		EventIdle:      view.EventIdle,
+		EventDefunct:   view.EventDefunct,
+		EventRejoined:  view.EventRejoined,
+		EventConflict:  view.EventConflict,
+	} {
+		assert.Equal(t, kind.String(), public, EventKind(kind))
+	}
+}
+
+func TestConversionsOfAMemberAreEqualAndLoseNothing(t *testing.T) {
+	now := time.Now()
+	cause := Cause{
+		State: Down, Proof: swim.ProofRefused, Accuser: parttest.Ben, Confirmed: 1, Gossiped: true, LastHeard: now,
+		Others: [swim.MaxAccusers - 1]ID{parttest.Eve}, Probe: FailedProbe{now, 3, 2, true}, isInherited: true,
+	}
+	want := Member{
+		ID: parttest.Ann, Incarnation: 1, State: Down, Self: true, BeganEarlier: true, NeverMet: true,
+		Since: now, Cause: &cause, metadata: metadata.Encode("ann", nil, nil),
+	}
+	for _, full := range []any{want, cause} {
+		for field, value := range reflect.ValueOf(full).Fields() {
+			assert.Equal(t, "the test leaves out "+field.Name, value.IsZero(), false)
+		}
+	}
+	record := want.record()
+	record.Cause.Public = publicCause(record.Cause)
+	got := publicMember(&record)
+	assert.Equal(t, "a second conversion is equal", publicMember(&record) == got, true)
+	assert.Equal(t, "the cause", *got.Cause, cause)
+	got.Cause = want.Cause
+	assert.Equal(t, "the member", got, want)
+}
+
+// Ranging over the members copies nothing and takes no lock. Looking at each costs
+// what it takes to fetch it from memory.
+func BenchmarkMembers(b *testing.B) {
+	n := &Node{members: view.NewFeed(1, viewtest.OfSize(10_000), func() {})}
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() { // updates flow meanwhile
+		defer close(stopped)
+		for i := 0; ; i++ {
+			select {
+			case <-stop:
+				return
+			case <-time.After(100 * time.Microsecond):
+			}
+			d := n.members.View().Edit()
+			m := viewtest.MemberAt(i % 10_000)
+			m.Incarnation = uint64(i + 1)
+			d.Set(m)
+			n.members.Publish(d.Done(), nil)
+		}
+	}()
+	defer func() { close(stop); <-stopped }()
+	b.Run("count", func(b *testing.B) {
+		count := 0
+		for range b.N { // b.Loop would keep the iterator from being inlined, as it is elsewhere
+			for range n.Members() {
+				count++
+			}
+		}
+		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(count), "ns/member")
+	})
+	b.Run("look", func(b *testing.B) {
+		count, alive := 0, 0
+		for range b.N {
+			for m := range n.Members() {
+				count++
+				if m.State == Alive {
+					alive++
+				}
+			}
+		}
+		if alive != count {
+			b.Error("somebody is not alive")
+		}
+		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(count), "ns/member")
+	})
+}

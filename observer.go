@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -23,13 +24,13 @@ func (n *Node) noteUseOfOwners() {
 // leaveKeysToPrograms makes the node give up its keys while a program owns some and uses them. It
 // returns when the context ends, or the node is closed.
 func (n *Node) leaveKeysToPrograms(ctx context.Context) {
-	seen := new(view)
+	seen := new(view.View)
 	var pagesWithUsers []bool
 	var isYielding bool
 	for {
-		replaced := n.members.replaced.Next()
-		v := n.members.view()
-		pagesWithUsers = mapPages(v, seen, pagesWithUsers, func(page []Member) bool {
+		replaced := n.members.Replaced()
+		v := n.members.View()
+		pagesWithUsers = view.MapPages(v, seen, pagesWithUsers, func(page []view.Member) bool {
 			return slices.ContainsFunc(page, usesItsKeys)
 		})
 		seen = v
@@ -44,7 +45,7 @@ func (n *Node) leaveKeysToPrograms(ctx context.Context) {
 	}
 }
 
-func usesItsKeys(m Member) bool {
+func usesItsKeys(m view.Member) bool {
 	_, usesOwners := m.Tag(servicetag.UsesOwners)
-	return usesOwners && !m.Self && m.State.Active() && m.metadata.Weight() > 0
+	return usesOwners && !m.Self && m.State.Active() && m.Metadata.Weight() > 0
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
-	"slices"
-	"strings"
 
+	"github.com/selkie-go/selkie/internal/node/resolver"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -46,8 +46,11 @@ type Endpoint struct {
 	// Labels are the [Service.Labels] of the instance.
 	Labels string
 
-	member *Member // The pointer into a view keeps a list of endpoints cheap to copy.
-	token  uint64
+	member *view.Member // The pointer into a view keeps a list of endpoints cheap to copy.
+}
+
+func publicEndpoint(e *resolver.Endpoint) Endpoint {
+	return Endpoint{Addr: e.Addr, Stale: e.Stale, Labels: e.Labels, member: e.Member}
 }
 
 // Member returns the member that offers the service, as it was when the endpoint was listed.
@@ -55,7 +58,7 @@ func (e Endpoint) Member() Member {
 	if e.member == nil {
 		return Member{}
 	}
-	return *e.member
+	return publicMember(e.member)
 }
 
 // Offer announces a service, or replaces the one with its name. Call it again whenever the failure
@@ -141,83 +144,19 @@ func (n *Node) Resume() error { return n.metadata.Resume() }
 // Members without a name, or with the same one, are told apart by their addresses. A suspect owns
 // nothing once a younger member with its name is alive.
 func (n *Node) OwnersOf(name, key string, count int) []Member {
-	return n.members.services.of(n.members.view()).owners(name, key, count)
+	return n.resolver.Owners(n.members.View(), name).Owners(key, count, publicMember)
 }
 
 // Services returns the services of the member sorted by name, including failing ones. The instances
 // of one service are sorted by address. Each address has an IP. Malformed tags are skipped.
 func (m Member) Services() iter.Seq[Service] {
 	return func(yield func(Service) bool) {
-		var unsorted []Service       // Only a service with several instances needs sorting.
-		var tokens map[string]uint64 // The tags of tokens come first.
-		var labels map[string]string // The tags of labels come next, before the services.
-		for key, value := range m.Tags() {
-			name, isService := servicetag.NameOf(key)
-			if !isService {
-				continue
-			}
-			if _, token := servicetag.ParseToken(key, value); token != 0 {
-				if tokens == nil {
-					tokens = make(map[string]uint64)
-				}
-				tokens[name] = token
-				continue
-			}
-			if found := servicetag.ParseLabels(key, value); found != "" {
-				if labels == nil {
-					labels = make(map[string]string)
-				}
-				labels[key] = found
-				continue
-			}
-			at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr())
-			s := Service{Name: name, Addr: at, Failure: failure}
-			if tokens != nil && !servicetag.IsPlain(key) {
-				s.Token = tokens[name]
-			}
-			if labels != nil {
-				s.Labels = labels[servicetag.LabelsKey(name, value)]
-				s.LeaseLabels = labels[servicetag.LeaseLabelsKey(name, value)]
-			}
-			switch {
-			case !ok:
-			case len(unsorted) > 0 || !strings.HasPrefix(key, servicetag.Prefix):
-				unsorted = append(unsorted, s)
-			case !yield(s):
-				return
-			}
-		}
-		for _, s := range distinctServices(unsorted) {
-			if !yield(s) {
+		for offer := range (view.Member{ID: m.ID, Metadata: m.metadata}).Services() {
+			if !yield(Service(offer)) {
 				return
 			}
 		}
 	}
-}
-
-// selectable ranges over the services of the member, once with each name under which callers find
-// them.
-func (m Member) selectable() iter.Seq2[string, Service] {
-	return func(yield func(string, Service) bool) {
-		zone, _ := m.Tag("zone")
-		var names []string
-		for s := range m.Services() {
-			names = servicetag.Selectors(names[:0], s.Name, s.Labels, zone)
-			for _, name := range names {
-				if !yield(name, s) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// distinctServices sorts instances. If two have the same address, it prefers the healthy one.
-func distinctServices(all []Service) []Service {
-	slices.SortFunc(all, func(a, b Service) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), a.Addr.Compare(b.Addr), strings.Compare(a.Failure, b.Failure))
-	})
-	return slices.CompactFunc(all, func(a, b Service) bool { return a.Name == b.Name && a.Addr == b.Addr })
 }
 
 // Usable reports whether a service of the member can take work: it has no failure, and the member

@@ -1,4 +1,4 @@
-package selkie
+package resolver
 
 import (
 	"math/bits"
@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -20,19 +21,15 @@ type instance struct {
 	isHealthy bool
 }
 
-// mayOffer reports whether a member seems to offer a service. That is much faster than decoding its
-// tags.
-func (m Member) mayOffer() bool { return servicetag.MayOffer(string(m.metadata)) }
-
-// instances decodes the services of a member that is not drained, and sorts them by name.
-func (m Member) instances() (all []instance) {
-	if !m.mayOffer() {
+// decodeInstances decodes the services of a member that is not drained, and sorts them by name.
+func decodeInstances(m view.Member) (all []instance) {
+	if !m.MayOffer() {
 		return nil
 	}
-	if _, isDrained := m.Drained(); isDrained {
+	if _, isDrained := m.Tag(servicetag.Drained); isDrained {
 		return nil
 	}
-	for name, s := range m.selectable() {
+	for name, s := range m.Selectable() {
 		isHealthy := s.Failure == "" || servicetag.IsReplica(s.Failure) && name == servicetag.ReadLabel+"."+s.Name
 		all = append(all, instance{name: name, addr: s.Addr, labels: s.Labels, token: s.Token, isHealthy: isHealthy})
 	}
@@ -44,17 +41,17 @@ func (m Member) instances() (all []instance) {
 type positionSet uint32
 
 // This fails to compile if a page has more positions than a set has bits.
-const _ positionSet = 1 << (pageSize - 1)
+const _ positionSet = 1 << (view.PageSize - 1)
 
 // A servicePage has the services of one page of a view, and is shared like that page.
 type servicePage struct {
-	members   []Member
+	members   []view.Member
 	instances [][]instance           // There is one element for each member.
 	offering  map[string]positionSet // These members have an instance with the name.
 	byName    sync.Map               // It maps the names that were asked for to their *pageOffers.
 }
 
-func newServicePage(members []Member, instancesOf func(*Member) []instance) *servicePage {
+func newServicePage(members []view.Member, instancesOf func(*view.Member) []instance) *servicePage {
 	p := &servicePage{members: members, instances: make([][]instance, len(members)), offering: make(map[string]positionSet)}
 	for i := range members {
 		p.instances[i] = instancesOf(&members[i])
@@ -71,8 +68,8 @@ func newServicePage(members []Member, instancesOf func(*Member) []instance) *ser
 
 // pageOffers are the offers of one service in one page.
 type pageOffers struct {
-	members []*Member  // The active members that offer the service.
-	healthy []Endpoint // The endpoints without a failure, whether or not their members are active.
+	members []*view.Member // The active members that offer the service.
+	healthy []Endpoint     // The endpoints without a failure, whether or not their members are active.
 
 	indexOnce sync.Once
 	index     rendezvous.Page // The cached index is valid only if no member shares its name.
@@ -97,7 +94,7 @@ func (p *servicePage) offersOf(name string) *pageOffers {
 }
 
 // add adds those of a member's sorted instances that have a name.
-func (o *pageOffers) add(m *Member, instances []instance, name string) {
+func (o *pageOffers) add(m *view.Member, instances []instance, name string) {
 	if m.State.Active() {
 		o.members = append(o.members, m)
 	}
@@ -107,7 +104,7 @@ func (o *pageOffers) add(m *Member, instances []instance, name string) {
 			return
 		}
 		if s.isHealthy {
-			o.healthy = append(o.healthy, Endpoint{Addr: s.addr, Labels: s.labels, member: m, token: s.token})
+			o.healthy = append(o.healthy, Endpoint{Addr: s.addr, Labels: s.labels, Member: m, Token: s.token})
 		}
 	}
 }

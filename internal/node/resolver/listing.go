@@ -1,4 +1,4 @@
-package selkie
+package resolver
 
 import (
 	"net/netip"
@@ -11,6 +11,7 @@ import (
 // A listing caches the endpoints of all services for one member list and one assessment of which
 // members can serve.
 type listing struct {
+	number    uint64 // The listings of a node are numbered from 1.
 	index     *serviceIndex
 	judgement catalog.Judgement
 	sets      sync.Map // It maps the name of a service to a func() EndpointSet.
@@ -20,32 +21,35 @@ type listing struct {
 // previous may be nil.
 func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evidence, now time.Time) *listing {
 	judgement := index.census().Judge(evidence, now)
-	if previous != nil && previous.index.view == index.view && judgement.Equal(previous.judgement) {
+	if previous == nil {
+		return &listing{number: 1, index: index, judgement: judgement}
+	}
+	if previous.index.view == index.view && judgement.Equal(previous.judgement) {
 		return previous
 	}
-	return &listing{index: index, judgement: judgement}
+	return &listing{number: previous.number + 1, index: index, judgement: judgement}
 }
 
 // endpointsOf returns the endpoints of a service. They are chosen once, however many callers ask at
 // the same time.
-func (l *listing) endpointsOf(name string) EndpointSet {
+func (l *listing) endpointsOf(name string) Set {
 	choice, ok := l.sets.Load(name)
 	if !ok {
 		offers := l.index.offersOf(name)
 		if offers == nil {
-			return EndpointSet{}
+			return Set{}
 		}
-		choice, _ = l.sets.LoadOrStore(name, sync.OnceValue(func() EndpointSet { return l.choose(name, offers) }))
+		choice, _ = l.sets.LoadOrStore(name, sync.OnceValue(func() Set { return l.choose(name, offers) }))
 	}
-	return choice.(func() EndpointSet)()
+	return choice.(func() Set)()
 }
 
-func (l *listing) choose(name string, offers *offers) EndpointSet {
+func (l *listing) choose(name string, offers *offers) Set {
 	fence := l.index.fence(name, l.judgement)
 	healthy := withoutFenced(offers.healthy(), fence)
 	members := make([]catalog.Member, len(healthy))
 	for i, e := range healthy {
-		members[i] = e.member.facts()
+		members[i] = Facts(*e.Member)
 	}
 	endpoints := make([]Endpoint, 0, len(healthy))
 	troubled := make(map[netip.AddrPort]catalog.Status)
@@ -61,17 +65,8 @@ func (l *listing) choose(name string, offers *offers) EndpointSet {
 	}
 	for _, e := range endpoints {
 		if e.Stale {
-			fence = fence.WithStale(e.member.Addr(), e.token)
+			fence = fence.WithStale(e.Member.Addr(), e.Token)
 		}
 	}
-	return newEndpointSet(withoutFenced(endpoints, fence), troubled, offers.members)
-}
-
-// troubleOf says why the set avoids a member's healthy instances, or uses them despite missed
-// pings. Otherwise it returns "".
-func (s EndpointSet) troubleOf(member netip.AddrPort) string {
-	if s.shared == nil {
-		return ""
-	}
-	return s.shared.troubled[member].Trouble()
+	return newSet(withoutFenced(endpoints, fence), troubled, offers.members)
 }

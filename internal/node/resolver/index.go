@@ -1,4 +1,4 @@
-package selkie
+package resolver
 
 import (
 	"slices"
@@ -6,30 +6,32 @@ import (
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/internal/catalog"
+	"github.com/selkie-go/selkie/internal/node/ownership"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
+	"github.com/selkie-go/selkie/internal/node/view"
 )
 
 // A serviceCache caches the service index of the most recently queried view. It is safe for
 // concurrent use.
 type serviceCache struct {
 	latest      atomic.Pointer[serviceIndex]
-	usesSockets bool // It has the result of [usesSockets], and is set before the node starts.
+	usesSockets bool // This is [Config.UsesSockets].
 }
 
 // of returns the index of a view. It decodes only the members that have changed since the latest
 // index.
-func (c *serviceCache) of(v *view) *serviceIndex {
+func (c *serviceCache) of(v *view.View) *serviceIndex {
 	latest := c.latest.Load()
 	if latest == nil {
-		latest = &serviceIndex{view: new(view)}
+		latest = &serviceIndex{view: new(view.View)}
 	} else if latest.view == v {
 		return latest
 	}
 	x := &serviceIndex{
 		view:    v,
-		pages:   mapPages(v, latest.view, latest.pages, latest.nextPage),
-		census:  sync.OnceValue(v.census),
-		holders: sync.OnceValue(v.holders),
+		pages:   view.MapPages(v, latest.view, latest.pages, latest.nextPage),
+		census:  sync.OnceValue(func() catalog.Census { return census(v) }),
+		holders: sync.OnceValue(func() map[string]catalog.Holding { return holdersIn(v) }),
 
 		usesSockets: c.usesSockets,
 	}
@@ -40,7 +42,7 @@ func (c *serviceCache) of(v *view) *serviceIndex {
 // A serviceIndex has the offers of the members of a view that are not drained. It collects those of
 // a service when they are first needed, and its answers never change.
 type serviceIndex struct {
-	view    *view
+	view    *view.View
 	pages   []*servicePage // There is one element for each page of the view.
 	byName  sync.Map       // It maps NAME and LABEL.NAME to their *offers.
 	census  func() catalog.Census
@@ -51,13 +53,13 @@ type serviceIndex struct {
 
 // nextPage indexes a page of a later view, and reuses the instances of the members that x has
 // decoded.
-func (x *serviceIndex) nextPage(members []Member) *servicePage {
-	return newServicePage(members, func(m *Member) []instance {
-		p, i, found := x.view.search(m.ID.Addr())
-		if found && x.view.pages[p][i].metadata == m.metadata {
+func (x *serviceIndex) nextPage(members []view.Member) *servicePage {
+	return newServicePage(members, func(m *view.Member) []instance {
+		p, i, found := x.view.Search(m.ID.Addr())
+		if found && x.view.Pages()[p][i].Metadata == m.Metadata {
 			return x.pages[p].instances[i]
 		}
-		return m.instances()
+		return decodeInstances(*m)
 	})
 }
 
@@ -68,7 +70,7 @@ type offers struct {
 	places  []int // The number of each part's page in the view.
 	healthy func() []Endpoint
 	usable  func() []Endpoint
-	owners  func() *ownerIndex
+	owners  func() *ownership.Index
 }
 
 // offersOf returns the offers that NAME or LABEL.NAME selects, or nil if there are none.
@@ -90,11 +92,11 @@ func (x *serviceIndex) offersOf(name string) *offers {
 	v := x.view
 	o := &offers{parts: parts, places: places}
 	o.healthy = sync.OnceValue(func() []Endpoint {
-		isForeign := func(e Endpoint) bool { return x.isForeignLoopback(e.Addr, e.member.Addr()) }
+		isForeign := func(e Endpoint) bool { return x.isForeignLoopback(e.Addr, e.Member.Addr()) }
 		return slices.DeleteFunc(o.sortHealthy(), isForeign)
 	})
 	o.usable = sync.OnceValue(o.findUsable)
-	o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
+	o.owners = sync.OnceValue(func() *ownership.Index { return o.indexByName(v) })
 	stored, _ := x.byName.LoadOrStore(name, o)
 	return stored.(*offers)
 }
@@ -109,19 +111,15 @@ func (x *serviceIndex) usable(name string) []Endpoint {
 	return withoutFenced(o.usable(), x.presentFence(name))
 }
 
-func (x *serviceIndex) owners(name, key string, count int) []Member {
-	return x.ownerIndex(name).owners(key, count)
-}
-
 // ownerIndex returns the index of the members that offer a service, or nil if there are none.
-func (x *serviceIndex) ownerIndex(name string) *ownerIndex {
+func (x *serviceIndex) ownerIndex(name string) *ownership.Index {
 	if o := x.offersOf(name); o != nil {
 		return o.owners()
 	}
 	return nil
 }
 
-func (o *offers) members() (all []*Member) {
+func (o *offers) members() (all []*view.Member) {
 	for _, part := range o.parts {
 		all = append(all, part.members...)
 	}
@@ -130,7 +128,7 @@ func (o *offers) members() (all []*Member) {
 
 func (o *offers) findUsable() (usable []Endpoint) {
 	for _, e := range o.healthy() {
-		if e.member.State.Active() && !e.member.Gone() {
+		if e.Member.State.Active() && !e.Member.Gone() {
 			usable = append(usable, e)
 		}
 	}
@@ -151,7 +149,7 @@ func (o *offers) sortHealthy() []Endpoint {
 		if order := a.Addr.Compare(b.Addr); order != 0 {
 			return order
 		}
-		return a.member.ID.Addr().Compare(b.member.ID.Addr())
+		return a.Member.ID.Addr().Compare(b.Member.ID.Addr())
 	})
 	return all
 }
@@ -159,21 +157,21 @@ func (o *offers) sortHealthy() []Endpoint {
 // indexByName builds the service's owner index, hashing each member by its name if that is unique,
 // and otherwise by its address. It reuses the cached index of each page in which no member has a
 // duplicate name.
-func (o *offers) indexByName(v *view) *ownerIndex {
-	namesakes, pages := findNamesakes(o.members()), make([]rendezvous.Page, len(v.pages))
+func (o *offers) indexByName(v *view.View) *ownership.Index {
+	namesakes, pages := findNamesakes(o.members()), make([]rendezvous.Page, len(v.Pages()))
 	for i, part := range o.parts {
 		at := o.places[i]
-		if slices.ContainsFunc(part.members, func(m *Member) bool { return namesakes[m] != ownsByName }) {
-			pages[at] = part.indexByName(v.pages[at], namesakes)
+		if slices.ContainsFunc(part.members, func(m *view.Member) bool { return namesakes[m] != ownsByName }) {
+			pages[at] = part.indexByName(v.Pages()[at], namesakes)
 			continue
 		}
-		part.indexOnce.Do(func() { part.index = part.indexByName(v.pages[at], nil) })
+		part.indexOnce.Do(func() { part.index = part.indexByName(v.Pages()[at], nil) })
 		pages[at] = part.index
 	}
-	return newOwnerIndex(v, pages)
+	return ownership.NewIndex(v, pages)
 }
 
-func (p *pageOffers) indexByName(page []Member, namesakes map[*Member]namesakeRole) rendezvous.Page {
-	includes := func(m *Member) bool { return namesakes[m] != ownsNothing && slices.Contains(p.members, m) }
-	return indexPage(page, includes, func(m *Member) uint64 { return serviceNumber(m, namesakes[m]) })
+func (p *pageOffers) indexByName(page []view.Member, namesakes map[*view.Member]namesakeRole) rendezvous.Page {
+	includes := func(m *view.Member) bool { return namesakes[m] != ownsNothing && slices.Contains(p.members, m) }
+	return ownership.IndexPage(page, includes, func(m *view.Member) uint64 { return serviceNumber(m, namesakes[m]) })
 }

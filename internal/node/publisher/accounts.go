@@ -1,4 +1,4 @@
-package selkie
+package publisher
 
 import (
 	"slices"
@@ -6,15 +6,16 @@ import (
 
 	"github.com/selkie-go/selkie/internal/departure"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/view"
 	"github.com/selkie-go/selkie/internal/wallclock"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // This file lets the time and the cause of a departure outlast the process that saw it.
 
-// accountAt returns the account of the member at an address, if that is listed as down or left.
-func (p *publisher) accountAt(at swim.Addr) (departure.Account, bool) {
-	m, isListed := p.members.view().find(at)
+// AccountAt returns the account of the member at an address, if that is listed as down or left.
+func (p *Publisher) AccountAt(at swim.Addr) (departure.Account, bool) {
+	m, isListed := p.members.View().Find(at)
 	if !isListed || m.State.Active() {
 		return departure.Account{}, false
 	}
@@ -24,25 +25,25 @@ func (p *publisher) accountAt(at swim.Addr) (departure.Account, bool) {
 		Since:        wallclock.Of(m.Since),
 		BeganEarlier: m.BeganEarlier,
 		NeverMet:     m.NeverMet,
-		Evidence:     m.Cause.evidence(),
+		Evidence:     evidenceOf(m.Cause),
 	}, true
 }
 
 // inheritSaved takes the accounts of an earlier process, whose members the core has just restored.
-func (p *publisher) inheritSaved(accounts []departure.Account) {
+func (p *Publisher) inheritSaved(accounts []departure.Account) {
 	for m := range p.core.Known() {
 		p.remembered[m.ID.Addr()] = true
 	}
 	p.inherit(accounts)
 }
 
-// inheritTold takes the accounts of another member, and decides which of those members this node
+// InheritTold takes the accounts of another member, and decides which of those members this node
 // has never met (rule A10).
-func (p *publisher) inheritTold(accounts []departure.Account) {
-	v := p.members.view()
+func (p *Publisher) InheritTold(accounts []departure.Account) {
+	v := p.members.View()
 	for i, a := range accounts {
 		at := a.ID.Addr()
-		listed, isListed := v.find(at)
+		listed, isListed := v.Find(at)
 		isNew := !isListed && loop.IsDown(p.core, a.ID)
 		wasHeard := listed.Cause != nil && !listed.Cause.LastHeard.IsZero()
 		accounts[i].NeverMet = (isNew || a.Since.Before(p.started)) && !wasHeard && !p.remembered[at]
@@ -52,10 +53,10 @@ func (p *publisher) inheritTold(accounts []departure.Account) {
 
 // inherit lists members with the accounts of an earlier process or of another member. It skips an
 // account that the core contradicts, or that is no better than what the view has.
-func (p *publisher) inherit(accounts []departure.Account) {
+func (p *Publisher) inherit(accounts []departure.Account) {
 	now := time.Now()
-	before := p.members.view()
-	d := before.edit()
+	before := p.members.View()
+	d := draft{before.Edit()}
 	for _, a := range accounts {
 		at := a.ID.Addr()
 		known, _ := p.core.Member(at)
@@ -65,14 +66,14 @@ func (p *publisher) inherit(accounts []departure.Account) {
 		if known.ID != a.ID || known.State != a.State || known.Active() || p.isHidden(at) {
 			continue
 		}
-		listed, _ := d.find(at)
+		listed, _ := d.Find(at)
 		isSame := listed.ID == a.ID && listed.State == a.State
 		if isSame && listed.NeverMet {
 			a.NeverMet = true
 		}
-		if isSame && !listed.gainsFrom(a) {
+		if isSame && !gainsFrom(listed, a) {
 			listed.NeverMet = a.NeverMet
-			d.backdate(d.overwrite(listed), a)
+			d.backdate(d.Overwrite(listed), a)
 			continue
 		}
 		age := now.Sub(a.Since) // The age is negative if the clock was set back.
@@ -80,36 +81,37 @@ func (p *publisher) inherit(accounts []departure.Account) {
 		m.BeganEarlier = a.BeganEarlier || age < 0
 		m.NeverMet = a.NeverMet
 		m.Cause = inheritedCause(a)
-		m.metadata = p.metadata.Of(a.ID)
-		d.overwrite(m)
+		p.addPublic(m.Cause)
+		m.Metadata = p.metadata.Of(a.ID)
+		d.Overwrite(m)
 	}
-	if len(d.changed) > 0 {
+	if len(d.Changed()) > 0 {
 		p.finish(d, before, nil, now)
 	}
 }
 
 // backdate gives a listed member the time of an earlier account if this node has never heard it,
 // and returns its record. Gossip may bring a failure long after it has happened.
-func (d *draft) backdate(m Member, a departure.Account) Member {
-	listed, _ := d.find(m.ID.Addr())
+func (d draft) backdate(m view.Member, a departure.Account) view.Member {
+	listed, _ := d.Find(m.ID.Addr())
 	if listed != m || m.Cause == nil || !m.Cause.LastHeard.IsZero() || !a.Since.Before(m.Since) {
 		return m
 	}
 	m.Since = m.Since.Add(a.Since.Sub(m.Since)) // This keeps the reading of the monotonic clock.
 	m.BeganEarlier = a.BeganEarlier
 	m.NeverMet = a.NeverMet
-	return d.overwrite(m)
+	return d.Overwrite(m)
 }
 
 // settleOverdue applies the account of a suspect once it is down, and drops it if the suspicion
 // ends in any way. It returns the member's record.
-func (p *publisher) settleOverdue(d *draft, m Member) Member {
+func (p *Publisher) settleOverdue(d draft, m view.Member) view.Member {
 	a, isOverdue := p.overdue[m.ID]
-	if !isOverdue || m.State == Suspect {
+	if !isOverdue || m.State == swim.Suspect {
 		return m
 	}
 	delete(p.overdue, m.ID)
-	if m.State != Down {
+	if m.State != swim.Down {
 		return m
 	}
 	return d.backdate(m, a)
@@ -117,37 +119,33 @@ func (p *publisher) settleOverdue(d *draft, m Member) Member {
 
 // gainsFrom reports whether an account of a listed member's state says more than the view. A
 // verdict that this node has reached itself stays, because the choice of endpoints rests on it.
-func (m Member) gainsFrom(a departure.Account) bool {
-	return m.BeganEarlier && !m.fellSilent() && !m.Gone() && (!a.BeganEarlier || !a.Since.After(m.Since))
+func gainsFrom(m view.Member, a departure.Account) bool {
+	return m.BeganEarlier && !m.FellSilent() && !m.Gone() && (!a.BeganEarlier || !a.Since.After(m.Since))
 }
 
-func (c *Cause) evidence() *departure.Evidence {
+func evidenceOf(c *view.Cause) *departure.Evidence {
 	if c == nil {
 		return nil
 	}
-	accusers := append([]ID{c.Accuser}, c.Others[:]...)
+	accusers := append([]swim.ID{c.Accuser}, c.Others[:]...)
 	return &departure.Evidence{
 		Proof:     c.Proof,
-		Accusers:  slices.DeleteFunc(accusers, func(id ID) bool { return id == ID{} }),
+		Accusers:  slices.DeleteFunc(accusers, func(id swim.ID) bool { return id == swim.ID{} }),
 		Confirmed: c.Confirmed,
 		Gossiped:  c.Gossiped,
 		LastHeard: wallclock.Of(c.LastHeard),
 	}
 }
 
-func inheritedCause(a departure.Account) *Cause {
+func inheritedCause(a departure.Account) *view.Cause {
 	e := a.Evidence
 	if e == nil {
 		return nil
 	}
-	c := &Cause{State: a.State, Proof: e.Proof, Confirmed: e.Confirmed, Gossiped: e.Gossiped, LastHeard: e.LastHeard, isInherited: true}
+	c := &view.Cause{State: a.State, Proof: e.Proof, Confirmed: e.Confirmed, Gossiped: e.Gossiped, LastHeard: e.LastHeard, IsInherited: true}
 	if len(e.Accusers) > 0 {
 		c.Accuser = e.Accusers[0]
 		copy(c.Others[:], e.Accusers[1:])
 	}
 	return c
 }
-
-// sawCause reports whether this process has seen the member enter its state. Only then does the
-// cause say something about this node's own network.
-func (m Member) sawCause() bool { return m.Cause != nil && !m.Cause.isInherited }

@@ -1,15 +1,18 @@
-package selkie
+package resolver
 
 import (
+	"github.com/selkie-go/selkie/internal/node/ownership"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
+	"github.com/selkie-go/selkie/internal/node/view"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // serviceNumber returns the value that is hashed with a key: a unique name, or else the address.
-func serviceNumber(m *Member, role namesakeRole) uint64 {
+func serviceNumber(m *view.Member, role namesakeRole) uint64 {
 	if name := m.Name(); name != "" && role == ownsByName {
 		return rendezvous.HashKey(name)
 	}
-	return addressNumber(m)
+	return ownership.AddressNumber(m)
 }
 
 // A namesakeRole says which keys of a service a member owns if another one has the same name.
@@ -23,8 +26,8 @@ const (
 
 // findNamesakes returns the roles of the members that cannot be hashed by name because another
 // member shares that name.
-func findNamesakes(members []*Member) map[*Member]namesakeRole {
-	first, groups := make(map[string]*Member, len(members)), make(map[*Member][]*Member)
+func findNamesakes(members []*view.Member) map[*view.Member]namesakeRole {
+	first, groups := make(map[string]*view.Member, len(members)), make(map[*view.Member][]*view.Member)
 	for _, m := range members {
 		if name := m.Name(); first[name] != nil {
 			groups[first[name]] = append(groups[first[name]], m)
@@ -32,7 +35,7 @@ func findNamesakes(members []*Member) map[*Member]namesakeRole {
 			first[name] = m
 		}
 	}
-	roles := make(map[*Member]namesakeRole)
+	roles := make(map[*view.Member]namesakeRole)
 	for m, others := range groups {
 		assignRoles(roles, append(others, m))
 	}
@@ -40,18 +43,18 @@ func findNamesakes(members []*Member) map[*Member]namesakeRole {
 }
 
 // assignRoles adds the roles of some members that have the same name.
-func assignRoles(roles map[*Member]namesakeRole, group []*Member) {
+func assignRoles(roles map[*view.Member]namesakeRole, group []*view.Member) {
 	var youngest uint64 // the highest generation that is alive
 	for _, m := range group {
-		if m.State == Alive {
+		if m.State == swim.Alive {
 			youngest = max(youngest, m.ID.Generation())
 		}
 	}
-	var owners []*Member
+	var owners []*view.Member
 	for _, m := range group {
 		// A rescheduled pod can rejoin before its predecessor is declared down. The overlap must
 		// not move other members' keys.
-		if m.State == Suspect && m.ID.Generation() < youngest {
+		if m.State == swim.Suspect && m.ID.Generation() < youngest {
 			roles[m] = ownsNothing
 		} else {
 			owners = append(owners, m)
