@@ -108,7 +108,7 @@ func (n *Node) takeMapsOf(ctx context.Context, theirs replica.Identity) error {
 		n.loop.DoIfOpen(n.joining.Restart)
 		// The time tells two reports apart, even if neither names a backup.
 		when := time.Now().UTC().Format(time.RFC3339)
-		n.maps.reportSetAside("this member dropped its maps at "+when+", and took those of another cluster", file)
+		n.maps.ReportSetAside("this member dropped its maps at "+when+", and took those of another cluster", file)
 	}
 	return nil
 }
@@ -201,7 +201,7 @@ func (n *Node) answerStranger(s *link.Stream, m link.Message) error {
 	var answer []byte
 	var err error
 	n.maps.replicated.With(func(store *replica.Store) {
-		answer, err = store.AnswerStranger(n.maps.now(), m.Body)
+		answer, err = store.AnswerStranger(n.now(), m.Body)
 	})
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func (p payloads) Digest() uint64 {
 	if p.node.client.Budget().HasBacklog() {
 		return 0
 	}
-	return p.node.maps.replicated.Status().Digest(p.node.maps.now())
+	return p.node.maps.replicated.Status().Digest(p.node.now())
 }
 
 // Compare implements [swim.StateHandler].

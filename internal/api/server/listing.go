@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/insight"
@@ -95,10 +94,10 @@ func (s *Server) getMaps(w http.ResponseWriter, r *http.Request) {
 	Answer(w, all)
 }
 
-func (s *Server) answerEntries(w http.ResponseWriter, r *http.Request, m *selkie.Map) {
-	var entries []selkie.Entry // They share their values with the map.
+func (s *Server) answerEntries(w http.ResponseWriter, r *http.Request, m insight.Map) {
+	var entries []insight.Entry // They share their values with the map.
 	isListed := s.listMapsFor(w, r, func() bool {
-		entries = insight.EntriesOf(m).([]selkie.Entry)
+		entries = m.Entries()
 		return len(entries) > 0
 	})
 	if !isListed {

@@ -1,4 +1,4 @@
-package selkie
+package mapstore
 
 import (
 	"github.com/selkie-go/selkie/internal/chans"
@@ -6,17 +6,14 @@ import (
 	"github.com/selkie-go/selkie/internal/replica"
 )
 
-// A batch has the entries that a watcher gets at once.
-type batch = insight.Batch[Entry]
-
-// A mapFeed collects the changes of a map once for all streams of the HTTP API that keep up with
+// A feed collects the changes of a map once for all streams of the HTTP API that keep up with
 // them. These followers get the same batches, so each batch is also encoded only once. The mutex of
 // the map guards the feed.
-type mapFeed struct {
+type feed struct {
 	// recent has the changes that are in no batch yet. It is a watcher of the map while there are
 	// followers. Its signal wakes one of them, which makes the batch for all.
-	recent    *mapWatcher
-	followers map[*mapWatcher]*feedQueue
+	recent    *watcher
+	followers map[*watcher]*feedQueue
 }
 
 // A feedQueue has the batches that a follower has yet to take.
@@ -27,7 +24,7 @@ type feedQueue struct {
 
 // A feedBatch is a shared batch, with the value that each of its keys had before.
 type feedBatch struct {
-	*batch
+	*insight.Batch
 	before [][]byte
 }
 
@@ -36,17 +33,17 @@ type feedBatch struct {
 const maxFeedQueue = 1 << 20
 
 // takeShared is the takeFunc of a watcher that follows the feed whenever it has caught up.
-func (m *Map) takeShared(w *mapWatcher) (batches []*batch, unpublished <-chan struct{}) {
+func (m *Map) takeShared(w *watcher) (batches []*insight.Batch, unpublished <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	queue := m.feed.followers[w]
 	if queue == nil {
 		m.publish() // The watcher has these changes among its own.
 		m.follow(w)
-		return ownBatch(m.takePending(w)), m.feed.recent.wake
+		return ownBatch(m.takePending[insight.Entry](w)), m.feed.recent.wake
 	}
 	for _, b := range queue.batches {
-		batches = append(batches, b.batch)
+		batches = append(batches, b.Batch)
 	}
 	*queue = feedQueue{}
 	return batches, m.feed.recent.wake
@@ -55,7 +52,7 @@ func (m *Map) takeShared(w *mapWatcher) (batches []*batch, unpublished <-chan st
 // publishBetweenWrites publishes the recent changes once the store is free. Entries that arrive
 // together thus stay in one batch, which saves each stream several system calls.
 func (m *Map) publishBetweenWrites() {
-	m.maps.replicated.With(func(*replica.Store) {
+	m.store.replicated.With(func(*replica.Store) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.publish()
@@ -63,18 +60,18 @@ func (m *Map) publishBetweenWrites() {
 }
 
 // ownBatch returns some entries as a batch that is not shared, unless there are none.
-func ownBatch(entries []Entry) []*batch {
+func ownBatch(entries []insight.Entry) []*insight.Batch {
 	if len(entries) == 0 {
 		return nil
 	}
-	return []*batch{{Entries: entries}}
+	return []*insight.Batch{{Entries: entries}}
 }
 
 // follow lets a watcher get all further changes from the feed, which must have no recent ones. The
 // mutex is held here and in the methods below.
-func (m *Map) follow(w *mapWatcher) {
+func (m *Map) follow(w *watcher) {
 	if m.feed.recent == nil {
-		m.feed = mapFeed{newMapWatcher(nil), make(map[*mapWatcher]*feedQueue)}
+		m.feed = feed{newWatcher(nil), make(map[*watcher]*feedQueue)}
 	}
 	delete(m.watchers, w)
 	m.watchers[m.feed.recent] = struct{}{}
@@ -82,11 +79,11 @@ func (m *Map) follow(w *mapWatcher) {
 }
 
 // unfollow takes a watcher off the feed, if it is a follower.
-func (m *Map) unfollow(w *mapWatcher) {
+func (m *Map) unfollow(w *watcher) {
 	delete(m.feed.followers, w)
 	if len(m.feed.followers) == 0 {
 		delete(m.watchers, m.feed.recent)
-		m.feed = mapFeed{}
+		m.feed = feed{}
 	}
 }
 
@@ -96,10 +93,10 @@ func (m *Map) publish() {
 	if recent == nil || recent.pending.Len() == 0 {
 		return
 	}
-	next := feedBatch{batch: &batch{IsShared: true}}
+	next := feedBatch{Batch: &insight.Batch{IsShared: true}}
 	size := 0
 	for recent.pending.Len() > 0 {
-		before := recent.pending.Front().Value.(Entry).Value
+		before := recent.pending.Front().Value.(insight.Entry).Value
 		e := m.takeFirst(recent)
 		next.Entries = append(next.Entries, e)
 		next.before = append(next.before, before)
@@ -116,7 +113,7 @@ func (m *Map) publish() {
 }
 
 // leaveBehind turns the queue of a follower into pending keys, which it then collects by itself.
-func (m *Map) leaveBehind(w *mapWatcher, queue *feedQueue) {
+func (m *Map) leaveBehind(w *watcher, queue *feedQueue) {
 	for _, b := range queue.batches {
 		for i, e := range b.Entries {
 			w.add(e.Key, b.before[i], e.Value)

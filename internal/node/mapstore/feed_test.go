@@ -1,4 +1,4 @@
-package selkie
+package mapstore
 
 import (
 	"bytes"
@@ -8,25 +8,26 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/replica"
 )
 
 // A mirror is a stream of the HTTP API with the copy that its client keeps.
 type mirror struct {
-	watcher *mapWatcher
+	watcher *watcher
 	copy    map[string][]byte
 }
 
 func newMirror(m *Map) *mirror {
-	r := &mirror{newMapWatcher(nil), make(map[string][]byte)}
-	for _, e := range m.subscribeWithSnapshot(r.watcher) {
+	r := &mirror{newWatcher(nil), make(map[string][]byte)}
+	for _, e := range m.subscribeWithSnapshot[insight.Entry](r.watcher) {
 		r.copy[e.Key] = e.Value
 	}
 	return r
 }
 
 // read applies the next batches. Each must have only changes, and each key once.
-func (r *mirror) read(t *testing.T, m *Map) []*batch {
+func (r *mirror) read(t *testing.T, m *Map) []*insight.Batch {
 	t.Helper()
 	batches, _ := m.takeShared(r.watcher)
 	for _, b := range batches {
@@ -50,7 +51,7 @@ func TestFollowersOfAnySpeedEndWithTheMap(t *testing.T) {
 	values := [][]byte{nil, {}, []byte("1"), []byte("2"), make([]byte, replica.MaxValue)}
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		m := &Map{watchers: make(map[*mapWatcher]struct{})}
+		m := &Map{watchers: make(map[*watcher]struct{})}
 		mirrors := []*mirror{newMirror(m), newMirror(m), newMirror(m), newMirror(m)}
 		for range 2000 {
 			m.change(&replica.Entry{Key: strconv.Itoa(random.IntN(20)), Value: values[random.IntN(len(values))]})
@@ -81,11 +82,11 @@ func TestFollowersOfAnySpeedEndWithTheMap(t *testing.T) {
 }
 
 func TestStalledFollowerSkipsToTheLatestValueAndReturnsToTheFeed(t *testing.T) {
-	m := &Map{watchers: make(map[*mapWatcher]struct{})}
+	m := &Map{watchers: make(map[*watcher]struct{})}
 	quick, stalled := newMirror(m), newMirror(m)
 	quick.read(t, m)
 	stalled.read(t, m)
-	set := func(value []byte) *batch {
+	set := func(value []byte) *insight.Batch {
 		m.change(&replica.Entry{Key: "k", Value: value})
 		m.publish()
 		return quick.read(t, m)[0]
@@ -96,7 +97,7 @@ func TestStalledFollowerSkipsToTheLatestValueAndReturnsToTheFeed(t *testing.T) {
 	set([]byte("last"))
 	missed := stalled.read(t, m)
 	assert.Equal(t, "the number of batches", len(missed), 1)
-	assert.Equal(t, "the entries", missed[0].Entries, []Entry{{"k", []byte("last")}})
+	assert.Equal(t, "the entries", missed[0].Entries, []insight.Entry{{Key: "k", Value: []byte("last")}})
 
 	next := set([]byte("next"))
 	assert.Equal(t, "both have the same batch", stalled.read(t, m)[0] == next, true)
