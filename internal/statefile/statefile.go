@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/journal"
 )
 
 // Name is the name of the file in the data directory.
@@ -77,6 +78,12 @@ func Check(dir, cluster string, keys []string) error {
 		return err
 	}
 	return new(State).read(content, cluster, keys)
+}
+
+// InspectMaps returns why a node of the given cluster would set the maps file in dir aside, or fail
+// to start with it.
+func InspectMaps(dir, cluster string) (reason string, err error) {
+	return journal.Inspect(filepath.Join(dir, MapsName), cluster)
 }
 
 // DroppedKeysIn returns [State.DroppedKeys] of a directory, or nil if that has no readable state.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/durable"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/statefile"
 )
 
@@ -135,7 +134,7 @@ func (s Start) openDefault(patience time.Duration) (_ *statefile.State, unlock f
 	}
 	state, err := s.loadDefaultState()
 	if err == nil {
-		_, err = insight.InspectMaps(s.DefaultDir, s.Cluster)
+		_, err = statefile.InspectMaps(s.DefaultDir, s.Cluster)
 	}
 	if err != nil {
 		unlock()
