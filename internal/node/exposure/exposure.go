@@ -1,4 +1,7 @@
-package selkie
+// Package exposure decides at the start who can get into a node's cluster.
+//
+// It keeps no state. Its functions are called before the loop runs, and may wait for the disk.
+package exposure
 
 import (
 	"errors"
@@ -6,61 +9,52 @@ import (
 	"os"
 
 	"github.com/selkie-go/selkie/internal/durable"
-	"github.com/selkie-go/selkie/internal/keyfile"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/sockowner"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/internal/userkey"
+	"github.com/selkie-go/selkie/transport/sealed"
 	"github.com/selkie-go/selkie/transport/udp"
 )
 
-// This file decides at the start who can get into a node's cluster.
+// A Config has the settings of a node that decide who can get in.
+type Config struct {
+	HasKeys     bool
+	Insecure    bool // The operator trusts everybody who can reach the node.
+	IsForeign   bool // The wire is foca's, which cannot be encrypted.
+	HidesOwners bool // A test imitates a system that does not say who owns a socket.
+}
 
-// readKeyFile sets Keys from KeyFile.
-func (c *Config) readKeyFile() error {
-	if c.KeyFile == "" {
-		return nil
-	}
-	if len(c.Keys) > 0 {
-		return errors.New("selkie: set either Config.Keys or Config.KeyFile, but not both")
-	}
-	saved, err := os.ReadFile(c.KeyFile)
-	if err != nil {
-		return fmt.Errorf("selkie: Config.KeyFile: %w", err)
-	}
-	lines, err := keyfile.Parse(c.KeyFile, saved)
-	if err != nil {
-		return fmt.Errorf("selkie: Config.KeyFile: %w", err)
-	}
-	for _, line := range lines {
-		if line.IsKey && line.Retired.IsZero() {
-			c.Keys = append(c.Keys, line.Key)
-		}
-	}
-	return nil
+// UsesSockets reports whether a transport is known to use the sockets of the system. Only then do
+// the members' addresses tell machines apart. Members in memory share one loopback interface,
+// whatever their addresses are.
+func UsesSockets(transport insight.Transport) bool {
+	connections := tcplink.Of(transport)
+	return hasUDPSocket(transport) || (connections != nil && connections.Status().IsSocket)
 }
 
 // hasUDPSocket reports whether a transport is a [udp.Conn], or embeds one.
-func hasUDPSocket(transport Transport) bool {
+func hasUDPSocket(transport insight.Transport) bool {
 	_, has := transport.(interface{ Stats() udp.Stats })
 	return has
 }
 
 // isUnprotected reports whether a node has sockets of the system, and neither keys nor TLS. A
 // transport in memory reaches nobody, and one of the program may have its own protection.
-func (c *Config) isUnprotected(transport Transport) bool {
-	hasTLS := connections{tcplink.Of(transport)}.status().Kind == tcplink.TLS
-	return len(c.Keys) == 0 && !hasTLS && usesSockets(transport)
+func (c Config) isUnprotected(transport insight.Transport) bool {
+	connections := tcplink.Of(transport)
+	hasTLS := connections != nil && connections.Status().Kind == tcplink.TLS
+	return !c.HasKeys && !hasTLS && UsesSockets(transport)
 }
 
-// checkExposure refuses a transport through which other machines could join without a secret.
-func (c *Config) checkExposure(transport Transport) error {
+// Check refuses a transport through which other machines could join without a secret.
+func (c Config) Check(transport insight.Transport) error {
 	at := transport.LocalAddr()
 	switch {
 	case c.Insecure || at.Addr().IsLoopback() || !c.isUnprotected(transport):
 		return nil
-	case c.Wire.Foreign():
+	case c.IsForeign:
 		return fmt.Errorf("selkie: other machines can reach %v, and foca's wire cannot be encrypted: "+
 			"set Config.Insecure if you trust every machine on that network", at)
 	}
@@ -68,14 +62,14 @@ func (c *Config) checkExposure(transport Transport) error {
 		"or set Config.Insecure if you trust every machine on that network", at)
 }
 
-// keepUsersOut protects an unprotected node on loopback from the other users of its machine. It
+// KeepUsersOut protects an unprotected node on loopback from the other users of its machine. It
 // returns what checks the owners of sockets, or else the key of the user, or neither. An insecure
 // node admits all users, but still uses the check to explain why another node refuses it.
-func (c *Config) keepUsersOut(transport Transport, hooks testhook.Hooks) (*link.Users, []Key, error) {
+func (c Config) KeepUsersOut(transport insight.Transport) (*link.Users, []sealed.Key, error) {
 	if !transport.LocalAddr().Addr().IsLoopback() || !c.isUnprotected(transport) {
 		return nil, nil, nil
 	}
-	users, whyUnknown := usersOf(transport, hooks)
+	users, whyUnknown := c.usersOf(transport)
 	if c.Insecure {
 		users.AdmitAll()
 		return users, nil, nil
@@ -87,12 +81,12 @@ func (c *Config) keepUsersOut(transport Transport, hooks testhook.Hooks) (*link.
 	if err != nil {
 		return nil, nil, openToUsersError(whyUnknown, err)
 	}
-	return nil, []Key{key}, nil
+	return nil, []sealed.Key{key}, nil
 }
 
-// foreseeUsers returns the error of keepUsersOut for an unprotected node on loopback, and creates
+// ForeseeUsers returns the error of KeepUsersOut for an unprotected node on loopback, and creates
 // no key. Only if the user can have none, it opens a transport for a moment to ask for its owner.
-func (c *Config) foreseeUsers(hooks testhook.Hooks, open func() (Transport, error)) error {
+func (c Config) ForeseeUsers(open func() (insight.Transport, error)) error {
 	home, whyNoKey := c.homeForKey()
 	if whyNoKey == nil {
 		whyNoKey = userkey.Check(home, durable.CheckDir)
@@ -105,7 +99,7 @@ func (c *Config) foreseeUsers(hooks testhook.Hooks, open func() (Transport, erro
 		return err
 	}
 	defer transport.Close()
-	users, whyUnknown := usersOf(transport, hooks)
+	users, whyUnknown := c.usersOf(transport)
 	if whyUnknown != nil {
 		return openToUsersError(whyUnknown, whyNoKey)
 	}
@@ -119,8 +113,8 @@ func openToUsersError(whyUnknown, whyNoKey error) error {
 		"or set --insecure or Config.Insecure if you trust every user", whyUnknown, whyNoKey)
 }
 
-func usersOf(transport Transport, hooks testhook.Hooks) (*link.Users, error) {
-	if hooks.HidesOwners {
+func (c Config) usersOf(transport insight.Transport) (*link.Users, error) {
+	if c.HidesOwners {
 		return nil, errors.ErrUnsupported
 	}
 	at := transport.LocalAddr()
@@ -128,20 +122,20 @@ func usersOf(transport Transport, hooks testhook.Hooks) (*link.Users, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, hasStreams := transport.(StreamTransport)
+	_, hasStreams := transport.(link.Listener)
 	return link.NewUsers(kernel, at, hasUDPSocket(transport), hasStreams)
 }
 
-func (c *Config) userKey() (Key, error) {
+func (c Config) userKey() (sealed.Key, error) {
 	home, err := c.homeForKey()
 	if err != nil {
-		return Key{}, err
+		return sealed.Key{}, err
 	}
 	return userkey.Load(home)
 }
 
-func (c *Config) homeForKey() (string, error) {
-	if c.Wire.Foreign() {
+func (c Config) homeForKey() (string, error) {
+	if c.IsForeign {
 		return "", errors.New("foca's wire cannot be encrypted")
 	}
 	return os.UserHomeDir()
