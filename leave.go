@@ -111,7 +111,7 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	n.findHeir(ctx)
 	var mapsErr, broadcastsErr error
 	var all sync.WaitGroup
-	all.Go(func() { mapsErr = n.maps.replicated.HandOver(ctx) })
+	all.Go(func() { mapsErr = n.replicated.HandOver(ctx) })
 	all.Go(func() { broadcastsErr = n.broadcasts.HandOver(ctx) })
 	all.Wait()
 	deliveriesErr := n.deliveries.HandOver(ctx) // Answers go last, because handlers keep producing them.
@@ -135,7 +135,7 @@ func (n *Node) awaitRecipients(ctx context.Context) error {
 			cancel(errFoundNobody)
 		}
 	}()
-	err := replication.AwaitJoinedOrSent(searching, n.maps.replicated, n.broadcasts)
+	err := replication.AwaitJoinedOrSent(searching, n.replicated, n.broadcasts)
 	if errors.Is(err, errFoundNobody) {
 		return nil
 	}
@@ -147,7 +147,7 @@ var errFoundNobody = errors.New("no seed has answered")
 // findHeir calls the seeds once more if this node has the last copy of the maps, and waits a round
 // trip for an answer. A seed that has just restarted without seeds of its own does not call us.
 func (n *Node) findHeir(ctx context.Context) {
-	if n.maps.replicated.Status().Matches(0) {
+	if n.replicated.Status().Matches(0) {
 		return
 	}
 	patience := n.loop.Ask(func() time.Duration {

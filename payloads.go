@@ -24,13 +24,13 @@ func (p payloads) Digest() uint64 {
 	if p.node.client.Budget().HasBacklog() {
 		return 0
 	}
-	return p.node.maps.replicated.Status().Digest(p.node.now())
+	return p.node.replicated.Status().Digest(p.node.now())
 }
 
 // Compare implements [swim.StateHandler].
 func (p payloads) Compare(digest uint64, _ int) []byte {
 	if n := p.node; !n.wire.Foreign() && !n.client.Budget().HasBacklog() {
-		n.maps.replicated.Compare(n.sender, digest)
+		n.replicated.Compare(n.sender, digest)
 	}
 	return nil
 }
