@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file keeps the departed members of the view in step with the core and with [Publisher.Forget].
+// This file keeps the departed members of the view in step with the core and with
+// [Publisher.Forget].
 
 // How often the view is compared with the core, which does not notify that it forgets a member,
 // or learns of one that was down before: soon if their sizes differ, and now and then in case
