@@ -22,7 +22,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/leader/internal/store"
 	"github.com/selkie-go/selkie/leader/internal/voter"
 )

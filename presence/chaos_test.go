@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 var (

@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // moment is enough for a change or a small copy to cross the LAN.

@@ -15,8 +15,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 func TestMain(m *testing.M) { nodetest.Main(m) }

@@ -19,8 +19,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // wantRow runs the doctor, and checks its exit code and a text in the rows of a check.

@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // These tests ask a member that has just started without seeds and without a directory. It cannot

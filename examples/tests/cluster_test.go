@@ -28,35 +28,6 @@ func start(t *testing.T, network *mem.Network, host int, cfg selkie.Config) *sel
 	return node
 }
 
-func TestKeysFailOverDuringAPartition(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		cfg := selkie.Config{Seeds: []string{"10.0.0.1"}}
-		a, b, c := start(t, network, 1, cfg), start(t, network, 2, cfg), start(t, network, 3, cfg)
-		wantOwners := func(node *selkie.Node, want int) {
-			t.Helper()
-			if got := node.Owners("key", 3); len(got) != want {
-				t.Fatalf("%v has the owners %v, want %d", node.Self().Addr(), got, want)
-			}
-		}
-		time.Sleep(10 * time.Second) // virtual time: returns at once
-		wantOwners(a, 3)
-
-		isolated := c.Self().Addr()
-		cut := func(from, to netip.AddrPort) bool { return from == isolated || to == isolated }
-		network.Change(func(n *mem.Network) { n.Lost, n.CutStream = cut, cut })
-		time.Sleep(2 * time.Minute)
-		wantOwners(a, 2)
-		wantOwners(b, 2)
-		wantOwners(c, 1) // each side believes that it owns the key
-
-		network.Change(func(n *mem.Network) { n.Lost, n.CutStream = nil, nil })
-		time.Sleep(2 * time.Minute)
-		wantOwners(a, 3)
-		wantOwners(c, 3)
-	})
-}
-
 func TestCloseIsACrashAndLeaveIsNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()

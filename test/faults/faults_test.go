@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 func (c *cluster) heal() {

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 const (

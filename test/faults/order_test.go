@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // orderedWrites checks that no member has a write before an earlier one of the same member, with

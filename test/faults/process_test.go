@@ -11,9 +11,9 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/swim"
 )

@@ -3,7 +3,7 @@ package faults
 import (
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // dropLargeDatagrams makes all paths behave like a tunnel that passes no fragments. If that is the

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // drawResources limits one machine or all of them. It returns the limits, and a process that has

@@ -14,9 +14,9 @@ import (
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 func TestProblemWithSeedsHasTheRemedyForItsCause(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // looksCut applies the condition of the supplied alert SelkiePartialPartition to a node's counters.

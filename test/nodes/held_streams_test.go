@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/swim"
 	tcp "github.com/selkie-go/selkie/transport/stream"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // importKeys writes keys with values of 100 bytes as "selkie map import" does through an agent, and

@@ -22,8 +22,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // These tests are about rule J4 of joining, for members that have a data directory.

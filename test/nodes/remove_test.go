@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 func wantRemoved(t *testing.T, gone selkie.Member, nodes ...*selkie.Node) {

@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 func webWithToken(token uint64) selkie.Service {

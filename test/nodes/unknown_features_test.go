@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A member whose features are unknown must not be taken for one that is too old.

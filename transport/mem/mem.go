@@ -1,19 +1,21 @@
 // Package mem is a network in memory, with datagrams and streams, and with configurable loss and
 // latency. It works with testing/synctest, so whole clusters can run in fake time.
 //
-// As in a real network, datagrams may get lost or arrive in another order.
+// As in a real network, datagrams may get lost or arrive in another order, and streams behave like
+// TCP. Package selkietest runs whole programs on the same kind of network, with more faults.
 package mem
 
 import (
-	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // MaxPayload is the largest payload of a datagram, as with UDP over IPv4.
@@ -21,6 +23,9 @@ const MaxPayload = 65507
 
 // DefaultQueue is the default of Network.Queue.
 const DefaultQueue = 1024
+
+// maxStreams is how many streams can wait to be accepted at an address.
+const maxStreams = 64
 
 // firstPort is the first port for addresses with port 0.
 const firstPort = 49152
@@ -40,32 +45,41 @@ type Network struct {
 	// Lost reports whether a datagram gets lost. It is called once for each, never concurrently, and
 	// must not call the network. If nil, none is lost.
 	Lost func(from, to netip.AddrPort) bool
-	// CutStream reports whether a new stream gets lost. Then Dial waits until its context ends. It is
-	// called as Lost is. If nil, none is lost.
+	// CutStream reports whether the streams that one address dials to another are cut. Dial then
+	// waits, and open streams carry nothing in either direction. Like TCP, both try again after ever
+	// longer pauses. It is called for each attempt, and otherwise as Lost is. If nil, none is cut.
 	CutStream func(from, to netip.AddrPort) bool
-	// Latency is the time until a datagram arrives or a stream is open.
+	// Latency is the time until a datagram or the bytes of a stream arrive. Dial takes twice as long.
 	Latency time.Duration
 	// Queue is how many datagrams can wait at a new address. Others are dropped. If zero,
 	// DefaultQueue.
 	Queue int
 
-	mu         sync.Mutex
-	travellers []traveller // sorted by arrival
-	conns      map[netip.AddrPort]*Conn
-	given      int // number of chosen ports
-	stats      Stats
+	engine *simnet.Network
+	given  atomic.Uint32 // This many ports have been chosen.
 }
 
 // NewNetwork returns a network without addresses.
 func NewNetwork() *Network {
-	return &Network{conns: make(map[netip.AddrPort]*Conn)}
+	n := new(Network)
+	n.engine = simnet.New(0, simnet.Conditions{Rules: rules{n}})
+	return n
 }
+
+// rules show the fields of a network to its engine, whose mutex guards them.
+type rules struct{ *Network }
+
+func (r rules) LosesDatagram(from, to netip.AddrPort) bool { return r.Lost != nil && r.Lost(from, to) }
+
+func (r rules) CutsConnection(dialler, listener netip.AddrPort) bool {
+	return r.CutStream != nil && r.CutStream(dialler, listener)
+}
+
+func (r rules) Delay() time.Duration { return r.Latency }
 
 // Change calls f, which may set the fields of the network.
 func (n *Network) Change(f func(n *Network)) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	f(n)
+	n.engine.Change(func(*simnet.Conditions) { f(n) })
 }
 
 // Stats are counters of datagrams.
@@ -78,11 +92,7 @@ type Stats struct {
 }
 
 // Stats returns the counters.
-func (n *Network) Stats() Stats {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.stats
-}
+func (n *Network) Stats() Stats { return Stats(n.engine.Fates()) }
 
 // Listen returns a new address of the network. Port 0 means any free one. The error wraps [ErrInUse]
 // or [ErrAddress].
@@ -90,163 +100,79 @@ func (n *Network) Listen(at netip.AddrPort) (*Conn, error) {
 	if !at.IsValid() || at.Addr().IsUnspecified() {
 		return nil, fmt.Errorf("%w: %v", ErrAddress, at)
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	at = unmap(at)
 	if at.Port() == 0 {
-		var ok bool
-		if at, ok = n.freePort(at.Addr()); !ok {
-			return nil, fmt.Errorf("%w: no free port at %v", ErrAddress, at.Addr())
-		}
+		return n.listenOnFreePort(at.Addr())
 	}
-	if n.conns[at] != nil {
+	var queue int
+	n.Change(func(n *Network) { queue = cmp.Or(n.Queue, DefaultQueue) })
+	socket, ok := n.engine.Host(at).TryListen(queue, maxStreams)
+	if !ok {
 		return nil, fmt.Errorf("%w: %v", ErrInUse, at)
 	}
-	length := cmp.Or(n.Queue, DefaultQueue)
-	c := &Conn{
-		network: n,
-		local:   at,
-		queue:   make(chan datagram, length),
-		streams: make(chan net.Conn, maxStreams),
-		closed:  make(chan struct{}),
-	}
-	n.conns[at] = c
-	return c, nil
+	return &Conn{socket}, nil
 }
 
-// freePort returns an IP address with a free port.
-func (n *Network) freePort(ip netip.Addr) (netip.AddrPort, bool) {
+func (n *Network) listenOnFreePort(ip netip.Addr) (*Conn, error) {
 	const ports = 1<<16 - firstPort
 	for range ports {
-		at := netip.AddrPortFrom(ip, uint16(firstPort+n.given%ports))
-		n.given++
-		if n.conns[at] == nil {
-			return at, true
+		port := firstPort + (n.given.Add(1)-1)%ports
+		if c, err := n.Listen(netip.AddrPortFrom(ip, uint16(port))); err == nil {
+			return c, nil
 		}
 	}
-	return netip.AddrPort{}, false
-}
-
-// unmap returns an IPv4 address in its 4-byte form, so that equal addresses are equal values.
-func unmap(a netip.AddrPort) netip.AddrPort {
-	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
-}
-
-// A datagram is a payload with its source.
-type datagram struct {
-	from    netip.AddrPort
-	payload []byte
-}
-
-// send drops, delays or delivers a datagram.
-func (n *Network) send(d datagram, to netip.AddrPort) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.stats.Sent++
-	switch {
-	case n.Lost != nil && n.Lost(d.from, to):
-		n.stats.Lost++
-	case n.Latency > 0:
-		n.delay(traveller{time.Now().Add(n.Latency), d, to})
-	default:
-		n.deliver(d, to)
-	}
-}
-
-// A traveller is a datagram that has not arrived yet.
-type traveller struct {
-	due time.Time
-	datagram
-	to netip.AddrPort
-}
-
-// delay delivers a datagram when it is due. Timers with the same time run in any order, so each
-// delivers the next datagram, and not its own. This keeps the order.
-func (n *Network) delay(t traveller) {
-	at := len(n.travellers)
-	for at > 0 && n.travellers[at-1].due.After(t.due) {
-		at--
-	}
-	n.travellers = slices.Insert(n.travellers, at, t)
-	time.AfterFunc(time.Until(t.due), func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		next := n.travellers[0]
-		n.travellers = slices.Delete(n.travellers, 0, 1)
-		n.deliver(next.datagram, next.to)
-	})
-}
-
-// deliver puts a datagram into the queue of its address.
-func (n *Network) deliver(d datagram, to netip.AddrPort) {
-	c := n.conns[to]
-	if c == nil {
-		n.stats.Nowhere++
-		return
-	}
-	select {
-	case c.queue <- d:
-		n.stats.Delivered++
-	default:
-		n.stats.Dropped++
-	}
+	return nil, fmt.Errorf("%w: no free port at %v", ErrAddress, ip)
 }
 
 // A Conn is one address of a [Network]. Its methods may be called concurrently.
-type Conn struct {
-	network *Network
-	local   netip.AddrPort
-	queue   chan datagram
-	streams chan net.Conn // not accepted yet
-	closed  chan struct{} // closed under the mutex of the network
-}
+type Conn struct{ socket *simnet.Socket }
 
 // ReadFrom waits for the next datagram, copies it into b, and returns its source. A datagram that is
 // longer than b is truncated. The only error is [net.ErrClosed], after [Conn.Close].
 func (c *Conn) ReadFrom(b []byte) (n int, from netip.AddrPort, err error) {
-	select {
-	case <-c.closed:
-		return 0, netip.AddrPort{}, net.ErrClosed
-	default:
-	}
-	select {
-	case d := <-c.queue:
-		return copy(b, d.payload), d.from, nil
-	case <-c.closed:
-		return 0, netip.AddrPort{}, net.ErrClosed
-	}
+	return c.socket.ReadFrom(b)
 }
 
 // WriteTo sends a payload of at most [MaxPayload] bytes. It never blocks, and a lost datagram is no
 // error.
 func (c *Conn) WriteTo(b []byte, to netip.AddrPort) error {
-	select {
-	case <-c.closed:
-		return net.ErrClosed
-	default:
-	}
 	if len(b) > MaxPayload {
 		return fmt.Errorf("%w: %d bytes", ErrTooBig, len(b))
 	}
-	c.network.send(datagram{c.local, bytes.Clone(b)}, unmap(to))
-	return nil
+	return c.socket.WriteTo(b, to)
+}
+
+// Dial opens a stream to an address. The stream stays open when the Conn is closed.
+//
+// If the address does not exist, the error wraps [syscall.ECONNREFUSED]. While too many streams wait
+// there, Dial waits too. The addresses of both sides are those of the two Conns, of type
+// [*net.TCPAddr].
+func (c *Conn) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return asStream(c.socket.Dial(ctx, to))
+}
+
+// Accept waits for the next stream to this address. The only error is [net.ErrClosed], after
+// [Conn.Close].
+func (c *Conn) Accept() (net.Conn, error) { return asStream(c.socket.Accept()) }
+
+// A stream has only the methods of a [net.Conn], so a node does not take it for a socket.
+type stream struct{ net.Conn }
+
+func asStream(conn net.Conn, err error) (net.Conn, error) {
+	if err != nil {
+		return nil, err
+	}
+	return stream{conn}, nil
 }
 
 // Addr returns the address as a *net.TCPAddr. It makes the Conn a [net.Listener], on which a test can run a server.
 func (c *Conn) Addr() net.Addr { return net.TCPAddrFromAddrPort(c.LocalAddr()) }
 
 // LocalAddr returns the address.
-func (c *Conn) LocalAddr() netip.AddrPort { return c.local }
+func (c *Conn) LocalAddr() netip.AddrPort { return c.socket.LocalAddr() }
 
 // Close frees the address. Waiting datagrams are lost, and streams that were not accepted are closed.
 // A waiting ReadFrom or Accept returns. Closing again does nothing.
-func (c *Conn) Close() error {
-	c.network.mu.Lock()
-	defer c.network.mu.Unlock()
-	if c.network.conns[c.local] == c {
-		delete(c.network.conns, c.local)
-		close(c.closed)
-		c.closeStreams()
-	}
-	return nil
-}
+func (c *Conn) Close() error { return c.socket.Close() }

@@ -109,28 +109,29 @@ func TestWhereNobodyListensStreamsAreRefused(t *testing.T) {
 		if _, err := a.Dial(t.Context(), atB); !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("dialling ended with %v", err)
 		}
-		wantTook(t, start, time.Second)
+		wantTook(t, start, 2*time.Second)
 	})
 }
 
-func TestOpeningAStreamTakesTheLatency(t *testing.T) {
+func TestAStreamTakesTheLatencyAsTCPDoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := mem.NewNetwork()
 		n.Latency = time.Second
 		a, b := listen(t, n, atA), listen(t, n, atB)
 		start := time.Now()
 		near := dial(t, a, atB)
+		wantTook(t, start, 2*time.Second)
 		far := accept(t, b)
-		wantSay(t, near, far, "at once")
-		wantTook(t, start, time.Second)
+		wantTook(t, start, 3*time.Second)
+		wantSay(t, near, far, "hello")
+		wantTook(t, start, 4*time.Second)
 	})
 }
 
 func TestACutStreamWaitsUntilTheContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := mem.NewNetwork()
-		asked := 0
-		n.CutStream = func(from, to netip.AddrPort) bool { asked++; return from == atA && to == atB }
+		n.CutStream = func(from, to netip.AddrPort) bool { return from == atA && to == atB }
 		a, b := listen(t, n, atA), listen(t, n, atB)
 		start, enough := time.Now(), errors.New("enough")
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, enough)
@@ -144,9 +145,19 @@ func TestACutStreamWaitsUntilTheContextEnds(t *testing.T) {
 		n.Change(func(n *mem.Network) { n.CutStream = nil })
 		dial(t, a, atB)
 		accept(t, b)
-		if asked != 2 {
-			t.Errorf("asked %d times for 2 streams", asked)
-		}
+	})
+}
+
+func TestAnOpenStreamCarriesNothingWhileItIsCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := mem.NewNetwork()
+		a, b := listen(t, n, atA), listen(t, n, atB)
+		near, far := dial(t, a, atB), accept(t, b)
+		n.Change(func(n *mem.Network) { n.CutStream = func(from, _ netip.AddrPort) bool { return from == atA } })
+		time.AfterFunc(10*time.Second, func() { n.Change(func(n *mem.Network) { n.CutStream = nil }) })
+		start := time.Now()
+		wantSay(t, far, near, "after the cut")
+		wantTook(t, start, 12600*time.Millisecond) // The pauses double from 200 ms.
 	})
 }
 

@@ -169,6 +169,7 @@ func TestNothingIsLostIfBothDialOrOneCloses(t *testing.T) {
 		if all := a.peers.all(); ca != nil && (len(all) != 1 || !all[0].isDialled() || len(b.open.all()) != 1) || ca == nil && len(all) != 2 {
 			t.Errorf("%d connections", len(all))
 		}
+		time.Sleep(network.Latency) // What is on its way to a closed transport is lost.
 		must(0, errors.Join(a.WriteTo([]byte{1}, addr(2)), a.Close()))
 		time.Sleep(time.Minute)
 		if len(a.got) != 100 || len(b.got) != 101 || len(b.broken) > 0 || len(b.open.all()) > 0 {
@@ -286,13 +287,27 @@ func TestMemberThatBeginsLateIsAdmitted(t *testing.T) {
 	})
 }
 
+// withPipe reaches the third address through a pipe, which has no buffers to fill.
+type withPipe struct {
+	*mem.Conn
+	pipe net.Conn
+}
+
+func (w withPipe) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	if to == addr(3) {
+		return w.pipe, nil
+	}
+	return w.Conn.Dial(ctx, to)
+}
+
 func TestPeerThatStopsReadingDelaysNobody(t *testing.T) {
 	for _, isReading := range []bool{false, true} { // it reads, but nothing comes back, as in a partition
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
-			a, b, deaf := inMemory(t, network, 1, Config{}), inMemory(t, network, 2, Config{}), must(network.Listen(addr(3)))
+			pipe, c := net.Pipe()
+			defer c.Close()
+			a, b := endOf(t, must(New(withPipe{must(network.Listen(addr(1))), pipe}, Config{}))), inMemory(t, network, 2, Config{})
 			must(0, a.WriteTo([]byte{1}, addr(3)))
-			c := must(deaf.Accept())
 			must(io.ReadFull(c, make([]byte, len(appendAddr([]byte(tcplink.Packets), addr(1))))))
 			if must(c.Write([]byte{welcome})); isReading {
 				go io.Copy(io.Discard, c)

@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 func running(p *pool) int {

@@ -22,8 +22,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 const gossipPort, webPort = 7946, 8080

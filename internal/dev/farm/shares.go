@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A TimedCall makes one call, for which the server calls [Machine.Work] with the given time.

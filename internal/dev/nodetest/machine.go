@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/localaddr"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // AnySubnet is a value for Config.Advertise that stands for the address of a [Machine].

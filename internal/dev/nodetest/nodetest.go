@@ -14,10 +14,10 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )

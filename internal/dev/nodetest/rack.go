@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A Rack is a cluster on a simulated network, whose machines refuse datagrams for a process that is

@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 

@@ -18,17 +18,18 @@ import (
 )
 
 func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
-	const fetching = time.Millisecond // the datagram that announces it
+	const roundTrip = 2 * time.Millisecond
+	const fetching = roundTrip // A datagram announces the answer, and the caller asks for it.
 	for work, extra := range map[time.Duration]time.Duration{0: 0, delivery.QuickAnswerTime - 1: 0, delivery.QuickAnswerTime: fetching, delivery.QuickAnswerTime + 1: fetching, time.Second: fetching} {
 		nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 			nodetest.Receive(b, func(m selkie.Message) { time.Sleep(work); nodetest.Echo(m) })
-			question := bytes.Repeat([]byte("question"), 5000)
+			question := bytes.Repeat([]byte("question"), 1500) // It fits into the first window of a stream.
 			for round := range 3 {
 				began := time.Now()
 				answer, err := a.Request(t.Context(), b.Self().ID, question)
 				assert.Must(t, err)
 				assert.Equal(t, "the answer is the question", bytes.Equal(answer, question), true)
-				if took := time.Since(began); round > 0 && took > work+extra {
+				if took := time.Since(began); round > 0 && took > roundTrip+work+extra {
 					t.Errorf("a handler that takes %v answers after %v", work, took)
 				}
 			}

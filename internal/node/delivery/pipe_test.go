@@ -7,8 +7,8 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/delivery"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 var busy = load{rate: 1000, lasts: time.Second, timeout: 2 * time.Second}

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/delivery"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 var plant = flag.Int("plant", 0, "the number of a bug in deliverybugs.txt, if the test is built with these")

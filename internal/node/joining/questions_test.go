@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/joining"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // Rule J5.

@@ -64,8 +64,8 @@ func (r *Resolver) resolution() (*resolution, error) {
 	if res := r.latest.Load(); isCurrent(res) {
 		return res, nil
 	}
-	r.renewing.Lock()
-	defer r.renewing.Unlock()
+	r.renewing <- struct{}{}
+	defer func() { <-r.renewing }()
 	before := r.latest.Load()
 	if isCurrent(before) {
 		return before, nil

@@ -3,7 +3,6 @@ package resolver
 import (
 	"context"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/internal/catalog"
@@ -36,7 +35,9 @@ type Resolver struct {
 	services serviceCache
 
 	latest   atomic.Pointer[resolution]
-	renewing sync.Mutex
+	// renewing is a lock. It is held during a call of the loop, and a mutex would then stop the
+	// virtual clock of a test that has frozen the node.
+	renewing chan struct{}
 	// version counts the changes to the ping results and to whether the node knows its cluster.
 	// changed wakes the goroutines that wait for a change.
 	version atomic.Uint64
@@ -45,7 +46,7 @@ type Resolver struct {
 
 // New returns a resolver.
 func New(cfg Config) *Resolver {
-	return &Resolver{cfg: cfg, services: serviceCache{usesSockets: cfg.UsesSockets}}
+	return &Resolver{cfg: cfg, renewing: make(chan struct{}, 1), services: serviceCache{usesSockets: cfg.UsesSockets}}
 }
 
 // Directory returns what the pinger needs to know of the members and their services.

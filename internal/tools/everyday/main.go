@@ -42,7 +42,7 @@ var copied = []string{
 	"internal/dev/certtest",
 	"internal/dev/farm",
 	"internal/dev/long",
-	"internal/dev/simnet",
+	"internal/simnet",
 }
 
 // probeTests selects the tests of the probe that print figures. Each condition is a subtest.

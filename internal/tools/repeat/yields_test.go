@@ -53,7 +53,7 @@ func TestSyntaxErrorNamesItsFile(t *testing.T) {
 func TestOnlyTheConcurrentPartsOfTheProductGetYields(t *testing.T) {
 	for name, want := range map[string]bool{
 		"node.go": true, "internal/node/loop/env.go": true, "leader/internal/store/log.go": true,
-		"node_test.go": false, "go.mod": false, "swim/core.go": false, "internal/dev/simnet/conn.go": false,
+		"node_test.go": false, "go.mod": false, "swim/core.go": false, "internal/simnet/conn.go": false,
 	} {
 		assert.Equal(t, name, getsYields(name), want)
 	}

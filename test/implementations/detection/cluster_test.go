@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A cluster has members of one library on a simulated network, and records their verdicts.

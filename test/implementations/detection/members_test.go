@@ -13,7 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A library starts members with its default settings for a local network.

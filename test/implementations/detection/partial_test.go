@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/long"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A partialCut breaks the links between some members, while at least one still reaches all others.

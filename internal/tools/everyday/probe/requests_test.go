@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // A load is requests that member 0 begins at a fixed rate, without waiting for answers.

@@ -37,6 +37,28 @@ type Conditions struct {
 	// Reject returns the error with which a firewall answers new connections on a path, or nil.
 	// Such a firewall also drops datagrams, and answers even if the path is cut. It may be nil.
 	Reject func(from, to netip.AddrPort) error
+	// Rules adds faults that are decided for each packet. It may be nil.
+	Rules Rules
+}
+
+// Rules decide the fate of single packets. Like the functions of [Conditions], their methods are
+// never called concurrently, and must not call the network.
+type Rules interface {
+	// LosesDatagram is called once for each datagram.
+	LosesDatagram(from, to netip.AddrPort) bool
+	// CutsConnection is called for each packet of a connection, in either direction.
+	CutsConnection(dialler, listener netip.AddrPort) bool
+	// Delay returns what is added to the latency of every path.
+	Delay() time.Duration
+}
+
+// Fates counts what has become of the datagrams that have left their hosts.
+type Fates struct {
+	Sent      uint64
+	Delivered uint64
+	Lost      uint64 // A path has lost them.
+	Dropped   uint64 // The queue of their socket was full.
+	Nowhere   uint64 // No process was listening.
 }
 
 // Cutting returns a function for [Conditions.Cut] that cuts some protocols on the paths that a rule
@@ -61,6 +83,7 @@ type Network struct {
 	hosts      map[netip.AddrPort]*Host
 	events     eventQueue
 	tracer     tracer
+	fates Fates
 }
 
 // New returns a network without hosts. The seed decides which packets are lost.
@@ -113,6 +136,13 @@ func (n *Network) Sent() (sum Traffic) {
 	return sum
 }
 
+// Fates returns what has become of the datagrams so far.
+func (n *Network) Fates() Fates {
+	n.mu.Lock()
+	defer n.unlock()
+	return n.fates
+}
+
 // ResetConnections breaks all open connections at once, as a proxy does that is restarted.
 func (n *Network) ResetConnections() {
 	n.mu.Lock()
@@ -129,6 +159,9 @@ func (n *Network) latency(from, to *Host) time.Duration {
 	latency := n.conditions.Latency
 	if from.zone != to.zone {
 		latency = n.conditions.ZoneLatency
+	}
+	if n.conditions.Rules != nil {
+		latency += n.conditions.Rules.Delay()
 	}
 	return latency + max(from.resources.Latency, to.resources.Latency)
 }
@@ -147,12 +180,20 @@ func (n *Network) rejection(from, to *Host) error {
 
 // losesDatagram decides the fate of the next datagram on a path.
 func (n *Network) losesDatagram(from, to *Host) bool {
+	if rules := n.conditions.Rules; rules != nil && rules.LosesDatagram(from.addr, to.addr) {
+		return true
+	}
 	return n.isCut(from, to, UDP) || n.rejection(from, to) != nil || n.happens(n.conditions.DatagramLoss)
 }
 
 // isTooLarge reports whether all paths drop a datagram that carries so many bytes.
 func (n *Network) isTooLarge(size int) bool {
 	return n.conditions.LargestDatagram > 0 && size > n.conditions.LargestDatagram
+}
+
+// cutsConnection reports whether the rules drop the next packet of a connection.
+func (n *Network) cutsConnection(dialler, listener *Host) bool {
+	return n.conditions.Rules != nil && n.conditions.Rules.CutsConnection(dialler.addr, listener.addr)
 }
 
 // losesSegment decides the fate of the next segment on a path.

@@ -67,6 +67,7 @@ type Host struct {
 	resources Resources
 	isOff     bool
 	resumes   time.Time // when a pause ends
+	thaws time.Time // The process is frozen until then.
 	socket    *Socket   // nil unless a process listens
 	conns     map[*conn]struct{}
 	sent      Traffic
@@ -93,6 +94,23 @@ func (h *Host) Limit(r Resources) { h.locked(func() { h.resources = r }) }
 // Pause holds back what arrives on connections for some time, as if the process were stopped. New
 // connections still open.
 func (h *Host) Pause(d time.Duration) { h.locked(func() { h.resumes = time.Now().Add(d) }) }
+
+// Freeze is like Pause, but the host also sends nothing and reads no datagram meanwhile. What its
+// process writes to connections leaves afterwards, and its datagrams are lost.
+func (h *Host) Freeze(d time.Duration) {
+	h.locked(func() {
+		h.resumes = time.Now().Add(d)
+		h.thaws = h.resumes
+	})
+}
+
+// frozenFor returns for how much longer the host is frozen.
+func (h *Host) frozenFor() time.Duration {
+	if h.thaws.IsZero() {
+		return 0
+	}
+	return max(time.Until(h.thaws), 0)
+}
 
 // PowerOff lets all packets from and to the host vanish, until the next call of [Host.Listen].
 func (h *Host) PowerOff() { h.locked(func() { h.isOff = true }) }
@@ -163,7 +181,7 @@ func (h *Host) download(delay time.Duration, payload int) (time.Duration, bool) 
 // pump lets the waiting flows send in turn, as long as the queue has room.
 func (h *Host) pump() {
 	for len(h.waiting) > 0 && !h.isPumping {
-		if excess := h.queueDelay() - h.resources.Backlog; excess > 0 {
+		if excess := max(h.queueDelay()-h.resources.Backlog, h.frozenFor()); excess > 0 {
 			h.isPumping = true
 			h.network.events.after(excess, func() {
 				h.isPumping = false

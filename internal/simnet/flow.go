@@ -134,7 +134,7 @@ func (f *flow) transmit(s *segment) {
 	f.lastSent = time.Now()
 	from.network.tracer.add(segmentPacket, from, to, s.data)
 	delay := from.send(to, max((len(s.data)+SegmentSize-1)/SegmentSize, 1), len(s.data))
-	arrives := !from.network.losesSegment(from, to)
+	arrives := !from.network.losesSegment(from, to) && !f.source.isCut()
 	if arrives {
 		delay, arrives = to.download(delay, len(s.data))
 	}

@@ -31,14 +31,25 @@ type datagram struct {
 
 // Listen powers the host on, and opens its port. It panics if another socket has the port.
 func (h *Host) Listen() *Socket {
-	s := &Socket{host: h, received: make(chan datagram, maxWaiting), accepted: make(chan *conn, maxWaiting), closed: make(chan struct{})}
+	s, ok := h.TryListen(maxWaiting, maxWaiting)
+	if !ok {
+		panic("simnet: " + h.addr.String() + " is in use")
+	}
+	return s
+}
+
+// TryListen is like Listen, but reports whether the port was free. The socket has room for so many
+// datagrams that are not read, and connections that are not accepted.
+func (h *Host) TryListen(datagrams, connections int) (s *Socket, ok bool) {
 	h.locked(func() {
 		if h.socket != nil {
-			panic("simnet: " + h.addr.String() + " is in use")
+			return
 		}
-		h.socket, h.isOff = s, false
+		s = &Socket{host: h, received: make(chan datagram, datagrams), accepted: make(chan *conn, connections), closed: make(chan struct{})}
+		h.socket = s
+		h.isOff = false
 	})
-	return s
+	return s, s != nil
 }
 
 // Host returns the machine of the socket.
@@ -48,6 +59,18 @@ func (s *Socket) Host() *Host { return s.host }
 func (s *Socket) LocalAddr() netip.AddrPort { return s.host.addr }
 
 func (s *Socket) isOpen() bool { return s.host.socket == s }
+
+// isClosed is the opposite of isOpen, and needs no mutex.
+func (s *Socket) isClosed() bool {
+	select {
+	case <-s.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s *Socket) isFull() bool { return len(s.accepted) == cap(s.accepted) }
 
 // Close frees the port, and resets the connections that were not accepted. The others stay open.
 func (s *Socket) Close() error {
@@ -75,6 +98,9 @@ func (s *Socket) close() {
 // crashed. Nothing that the process does afterwards reaches the network.
 func (s *Socket) Kill() {
 	s.host.locked(func() {
+		s.host.resumes = time.Time{}
+		s.host.thaws = time.Time{}
+		s.host.isPumping = false
 		s.close()
 		for c := range s.host.conns {
 			c.close()
@@ -90,7 +116,9 @@ func (s *Socket) WriteTo(b []byte, to netip.AddrPort) error {
 	if !s.isOpen() {
 		return net.ErrClosed
 	}
-	s.host.deliver(n.host(to), b)
+	if s.host.frozenFor() == 0 {
+		s.host.deliver(n.host(to), b)
+	}
 	return nil
 }
 
@@ -98,27 +126,36 @@ func (s *Socket) WriteTo(b []byte, to netip.AddrPort) error {
 func (h *Host) deliver(to *Host, b []byte) {
 	h.network.tracer.add(datagramPacket, h, to, b)
 	delay, arrives := h.sendDatagram(to, len(b))
+	fates := &h.network.fates
+	fates.Sent++
 	if !arrives || h.network.isTooLarge(len(b)) {
+		fates.Lost++
 		return
 	}
 	d := datagram{h.addr, bytes.Clone(b)}
 	h.network.events.after(delay, func() {
 		if to.socket == nil || to.isOff {
+			fates.Nowhere++
 			return
 		}
 		select {
 		case to.socket.received <- d:
-		default: // The buffer of the socket is full.
+			fates.Delivered++
+		default:
+			fates.Dropped++
 		}
 	})
 }
 
 // ReadFrom waits for a datagram. The only error is [net.ErrClosed].
 func (s *Socket) ReadFrom(b []byte) (int, netip.AddrPort, error) {
+	if s.isClosed() {
+		return 0, netip.AddrPort{}, net.ErrClosed
+	}
 	select {
 	case d := <-s.received:
 		var handling time.Duration
-		s.host.locked(func() { handling = s.host.resources.Handling })
+		s.host.locked(func() { handling = s.host.resources.Handling + s.host.frozenFor() })
 		err := s.sleep(context.Background(), handling)
 		return copy(b, d.payload), d.from, err
 	case <-s.closed:
@@ -148,6 +185,9 @@ func (s *Socket) Refused(ctx context.Context, b []byte, at netip.AddrPort) bool 
 // Dial opens a connection. The error wraps [syscall.ECONNREFUSED] if no process listens at the
 // address.
 func (s *Socket) Dial(ctx context.Context, at netip.AddrPort) (net.Conn, error) {
+	if s.isClosed() {
+		return nil, net.ErrClosed
+	}
 	to := s.host.network.Host(at)
 	s.host.locked(func() { s.host.sent.Dials++ })
 	for timeout := time.Second; ; timeout = min(2*timeout, longestTimeout) {
@@ -176,7 +216,7 @@ func (s *Socket) shakeHands(to *Host) (roundTrip time.Duration, isAnswered bool)
 	if n.rejection(from, to) != nil {
 		return roundTrip + n.latency(to, from), true
 	}
-	if n.losesSegment(from, to) || to.socket != nil && len(to.socket.accepted) == maxWaiting {
+	if n.losesSegment(from, to) || n.cutsConnection(from, to) || to.socket != nil && to.socket.isFull() {
 		return 0, false
 	}
 	return roundTrip + to.send(from, 1, 0), !n.losesSegment(to, from)
@@ -199,7 +239,7 @@ func (s *Socket) connect(to *Host) (net.Conn, error) {
 	}
 	ours, theirs := newConnection(from, to)
 	n.events.after(n.latency(from, to), func() {
-		if listener.isOpen() && len(listener.accepted) < maxWaiting {
+		if listener.isOpen() && !listener.isFull() {
 			listener.accepted <- theirs
 		} else {
 			theirs.close()

@@ -13,6 +13,7 @@ import (
 type conn struct {
 	host *Host
 	peer *conn
+	isDialled bool // This end has opened the connection.
 	out  flow // carries what is written here to the peer
 
 	unread   bytes.Buffer
@@ -25,13 +26,21 @@ type conn struct {
 }
 
 func newConnection(from, to *Host) (dialled, accepted *conn) {
-	dialled, accepted = &conn{host: from}, &conn{host: to}
+	dialled, accepted = &conn{host: from, isDialled: true}, &conn{host: to}
 	dialled.peer, accepted.peer = accepted, dialled
 	for _, c := range [...]*conn{dialled, accepted} {
 		c.out = newFlow(c)
 		c.host.conns[c] = struct{}{}
 	}
 	return dialled, accepted
+}
+
+// isCut reports whether the rules of the network drop the next packet of the connection.
+func (c *conn) isCut() bool {
+	if !c.isDialled {
+		return c.peer.isCut()
+	}
+	return c.host.network.cutsConnection(c.host, c.peer.host)
 }
 
 func (c *conn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.host.addr) }

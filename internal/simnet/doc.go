@@ -12,6 +12,8 @@
 // [Resources.Backlog], so they lose nothing there. One is harsher: a lost segment is sent again
 // even if the window is full, so connections overrun a limited download more than real ones.
 //
+// Users reach this network through package selkietest, and through transport/mem.
+//
 // A [Trace] has a hash of all packets, which shows whether two runs were the same.
 //
 // The network starts no goroutine that outlives an event, so a test need not wait for it at the
