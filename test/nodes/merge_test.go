@@ -131,6 +131,7 @@ func TestAgentsGetConcurrentWritesMergedAndThenRest(t *testing.T) {
 			}
 			return sent
 		}
+		time.Sleep(time.Second) // The streams of the last repair then end before the first count.
 		before := besideProtocol()
 		assert.Equal(t, "datagrams and streams", besideProtocol(), before)
 	})
