@@ -21,7 +21,9 @@ type Lease struct {
 
 	isEvicted atomic.Bool
 
-	offering sync.Mutex
+	// offering is a lock. It is held during calls of the node, and a mutex would then stop the virtual
+	// clock of a test that has frozen that.
+	offering chan struct{}
 	services []string // services has the names that Offer has announced.
 
 	mu      sync.Mutex
@@ -95,8 +97,8 @@ func (l *Lease) awaitEnd() {
 // [Lease.Valid] for each request, and fence the writes. The error is [ErrLost] if the lease has
 // ended, and otherwise comes from Node.Offer.
 func (l *Lease) Offer(s selkie.Service) error {
-	l.offering.Lock()
-	defer l.offering.Unlock()
+	l.offering <- struct{}{}
+	defer func() { <-l.offering }()
 	if !l.Valid() {
 		return ErrLost
 	}
@@ -109,8 +111,8 @@ func (l *Lease) Offer(s selkie.Service) error {
 }
 
 func (l *Lease) withdraw() {
-	l.offering.Lock()
-	defer l.offering.Unlock()
+	l.offering <- struct{}{}
+	defer func() { <-l.offering }()
 	for _, name := range l.services {
 		_ = l.node.Withdraw(name) // It fails only if the node has left, and then nobody uses its services.
 	}

@@ -25,12 +25,15 @@ type Cluster[P any] struct {
 	// Patience is after how much virtual time a wait fails the test. It is five minutes at first.
 	Patience time.Duration
 
-	t        *testing.T
-	start    func(context.Context, selkie.Config) (P, error)
-	network  *network
-	client   *Machine
-	timeline timeline
-	workers  sync.WaitGroup // These goroutines start, watch and clean up after the programs.
+	t *testing.T
+	// hasFailed also looks at the test that has called Run, which is all that a start function has.
+	hasFailed func() bool
+	dirs      string // It has the data directories, and is removed after the last process has ended.
+	start     func(context.Context, selkie.Config) (P, error)
+	network   *network
+	client    *Machine
+	timeline  timeline
+	workers   sync.WaitGroup // These goroutines start, watch and clean up after the programs.
 
 	mu      sync.Mutex
 	members []*Member[P]
@@ -57,9 +60,11 @@ func Run[P any](t *testing.T, size int, start func(context.Context, selkie.Confi
 	if size < 1 || size > maxMembers {
 		t.Fatalf("selkietest: a cluster has 1 to %d members, not %d", maxMembers, size)
 	}
+	outer, hadFailed := t, t.Failed()
 	synctest.Test(t, func(t *testing.T) {
 		t.Helper()
-		c := &Cluster[P]{Patience: defaultPatience, t: t, start: start, network: newNetwork()}
+		c := &Cluster[P]{Patience: defaultPatience, t: t, start: start, network: newNetwork(), dirs: t.TempDir()}
+		c.hasFailed = func() bool { return t.Failed() || (outer.Failed() && !hadFailed) }
 		c.timeline.began = time.Now()
 		c.client = c.network.boot(clientAddr, "")
 		t.Cleanup(c.end)
@@ -77,7 +82,7 @@ func Run[P any](t *testing.T, size int, start func(context.Context, selkie.Confi
 
 // end explains a failure, and leaves no goroutine behind.
 func (c *Cluster[P]) end() {
-	if c.t.Failed() {
+	if c.hasFailed() {
 		c.timeline.add("the test ends")
 		_, _ = fmt.Fprint(c.t.Output(), c.timeline.String()) // The output of a test cannot fail.
 	}

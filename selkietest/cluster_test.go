@@ -2,7 +2,9 @@ package selkietest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -196,9 +198,6 @@ func TestFrozenMemberNeitherAnswersNorNoticesAnything(t *testing.T) {
 		assert.Equal(t, "it answers before", reaches(a, frozen, 30_000), true)
 		frozen.Freeze(time.Minute)
 		assert.Must(t, frozen.Node().Map("m").Set("k", []byte("v")))
-		for range 2 {
-			go frozen.Node().Resolve(t.Context(), "web") //nolint:errcheck // Two waiting calls must not stop the clock.
-		}
 		assert.Equal(t, "it answers", reaches(a, frozen, 100) || reaches(a, frozen, 30_000), false)
 		time.Sleep(50 * time.Second)
 		assert.Equal(t, "its state", seenBy(a, frozen).State, selkie.Down)
@@ -211,6 +210,38 @@ func TestFrozenMemberNeitherAnswersNorNoticesAnything(t *testing.T) {
 		frozen.Kill()
 		frozen.Restart()
 		c.AwaitAgreement()
+	})
+}
+
+// A mutex that the node holds while it waits for its loop would stop the virtual clock for good.
+func TestConcurrentCallsOfAFrozenNodeReturnAfterwards(t *testing.T) {
+	selkietest.Run(t, 2, startEcho, func(t *testing.T, c *nodes) {
+		frozen := c.Members()[0]
+		ctx, n, other := t.Context(), frozen.Node(), c.Members()[1].Node().Self()
+		web := selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:80")}
+		frozen.Freeze(3 * time.Second)
+		time.Sleep(2 * time.Second)
+		var calls sync.WaitGroup
+		for name, call := range map[string]func() error{
+			"Ready":     n.Ready,
+			"Resolve":   func() error { _, err := n.Resolve(ctx, "web"); return err },
+			"SetTag":    func() error { return n.SetTag("k", "v") },
+			"Offer":     func() error { return errors.Join(n.Offer(web), n.Withdraw("db")) },
+			"Drain":     func() error { return errors.Join(n.Drain("a test"), n.Resume()) },
+			"Join":      func() error { return n.Join(ctx, other.Addr().String()) },
+			"SetSeeds":  func() error { return n.SetSeeds([]string{other.Addr().String()}) },
+			"Send":      func() error { return n.Send(ctx, other.ID, make([]byte, 30_000)) },
+			"Request":   func() error { _, err := n.Request(ctx, other.ID, nil); return err },
+			"Broadcast": func() error { return n.Broadcast([]byte("hello")) },
+			"Ping":      func() error { _, err := n.Ping(ctx, other.ID); return err },
+			"Sync":      func() error { return errors.Join(n.Map("m").Set("k", []byte("v")), n.Sync(ctx)) },
+			"Stats":     func() error { n.Stats(); n.Keys(); n.Problems(); n.Owners("key", 1); return nil },
+		} {
+			for range 2 {
+				calls.Go(func() { assert.WantError(t, name, call(), nil) })
+			}
+		}
+		calls.Wait()
 	})
 }
 

@@ -26,7 +26,7 @@ func startWeb(ctx context.Context, cfg selkie.Config) (*http.Client, error) {
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, cfg.Name) // The client may be gone.
 	})}
-	go server.Serve(listener) //nolint:errcheck // It ends with the process.
+	go server.Serve(listener) // It ends with the process.
 	cfg.Services = []selkie.Service{{Name: "web", Addr: netip.MustParseAddrPort(listener.Addr().String())}}
 	node, err := selkie.Start(ctx, cfg)
 	base := &http.Transport{DialContext: machine.DialContext}

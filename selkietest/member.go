@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing/synctest"
 	"time"
@@ -56,8 +55,8 @@ func (m *Member[P]) awaitStart() *process[P] {
 
 // newDir returns an empty data directory.
 func (c *Cluster[P]) newDir() string {
-	dir := filepath.Join(c.t.TempDir(), "data")
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	dir, err := os.MkdirTemp(c.dirs, "data")
+	if err != nil {
 		c.t.Fatal("selkietest:", err)
 	}
 	return dir
@@ -65,7 +64,7 @@ func (c *Cluster[P]) newDir() string {
 
 // Stop ends the member's process cleanly, and waits for that. It calls the program's Shutdown, or
 // without one [selkie.Node.Leave]. Their error goes to the timeline, because they may well fail
-// during a fault.
+// during a fault. The test fails if they use up [Cluster.Patience].
 func (m *Member[P]) Stop() {
 	m.cluster.t.Helper()
 	m.wantAlive("stop")
@@ -76,6 +75,9 @@ func (m *Member[P]) Stop() {
 	p.isStopping.Store(true)
 	if err := p.shutDown(ctx); err != nil {
 		m.cluster.Logf("%s has not stopped cleanly: %v", m.name, err)
+	}
+	if ctx.Err() != nil {
+		m.cluster.t.Errorf("selkietest: %s has not stopped within %v", m.name, m.cluster.Patience)
 	}
 	p.cancel()
 	p.close()

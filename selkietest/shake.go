@@ -52,7 +52,7 @@ func (c *Cluster[P]) Shake(seed uint64, d time.Duration, kinds ...Fault) {
 	c.timeline.noteSeed(seed)
 	random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // The faults must follow from the seed.
 	// Only planned time counts, so that the number of faults does not depend on how long a stop takes.
-	for planned := time.Duration(0); planned < d && !c.t.Failed(); {
+	for planned := time.Duration(0); planned < d && !c.hasFailed(); {
 		random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 		length, calm := drawLength(random), drawLength(random)
 		undo := c.inject(kinds[random.IntN(len(kinds))], members, length, random)
@@ -70,7 +70,7 @@ func drawLength(random *rand.Rand) time.Duration {
 
 func (c *Cluster[P]) sleepUnlessFailed(d time.Duration) {
 	const step = time.Second
-	for ; d > 0 && !c.t.Failed(); d -= step {
+	for ; d > 0 && !c.hasFailed(); d -= step {
 		time.Sleep(min(d, step))
 	}
 }

@@ -90,6 +90,13 @@ var failures = map[string]func(t *testing.T){
 		}
 		selkietest.Run(t, 1, start, func(*testing.T, *nodes) {})
 	},
+	"outer": func(t *testing.T) {
+		start := func(ctx context.Context, cfg selkie.Config) (*selkie.Node, error) {
+			time.AfterFunc(time.Minute, func() { t.Error("a fake has seen too much") })
+			return selkie.Start(ctx, cfg)
+		}
+		selkietest.Run(t, 1, start, func(_ *testing.T, c *nodes) { c.Shake(3, time.Hour, selkietest.Freezes) })
+	},
 	"twice": func(t *testing.T) {
 		selkietest.Run(t, 2, selkie.Start, func(_ *testing.T, c *nodes) {
 			c.Members()[0].Kill()
@@ -122,6 +129,7 @@ func TestFailureExplainsItself(t *testing.T) {
 		"wait":    {"waited 5m0s in vain until pigs fly", "0.000  m3 loses power", "m1, m2 see m3 down", "300.000  the test ends"},
 		"start":   {"m1 does not start: no licence"},
 		"context": {"it has not passed its context to selkie.Start"},
+		"outer":   {"a fake has seen too much", "the seed 3", "0.000  m1 freezes"},
 		"twice":   {"cannot kill m1, which is not running"},
 	} {
 		output := outputOf(t, failure)

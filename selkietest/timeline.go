@@ -92,7 +92,7 @@ func (t *timeline) addSighting(observer, text string) {
 		}
 		if earlier.text == text {
 			if !isOfObserver {
-				t.lines[i].observers = append(earlier.observers, observer)
+				t.lines[i].observers = append(t.lines[i].observers, observer)
 			}
 			return
 		}

@@ -84,7 +84,7 @@ func TestNoSavedNoteIsLost(t *testing.T) {
 				workload.Go(func() {
 					for i := 0; ctx.Err() == nil; i++ {
 						running, key := c.Running(), fmt.Sprint("note", i)
-						if running[i%len(running)].Program().Save(ctx, key, "text") == nil {
+						if len(running) > 0 && running[i%len(running)].Program().Save(ctx, key, "text") == nil {
 							saved = append(saved, key)
 						}
 						time.Sleep(time.Second)

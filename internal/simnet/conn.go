@@ -11,10 +11,10 @@ import (
 
 // A conn is one end of a connection. The mutex of the network guards it.
 type conn struct {
-	host *Host
-	peer *conn
+	host      *Host
+	peer      *conn
 	isDialled bool // This end has opened the connection.
-	out  flow // carries what is written here to the peer
+	out       flow // carries what is written here to the peer
 
 	unread   bytes.Buffer
 	hasEnded bool // the peer has closed its end, and all that it wrote has arrived

@@ -67,7 +67,7 @@ type Host struct {
 	resources Resources
 	isOff     bool
 	resumes   time.Time // when a pause ends
-	thaws time.Time // The process is frozen until then.
+	thaws     time.Time // The process is frozen until then.
 	socket    *Socket   // nil unless a process listens
 	conns     map[*conn]struct{}
 	sent      Traffic

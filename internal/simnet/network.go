@@ -83,7 +83,7 @@ type Network struct {
 	hosts      map[netip.AddrPort]*Host
 	events     eventQueue
 	tracer     tracer
-	fates Fates
+	fates      Fates
 }
 
 // New returns a network without hosts. The seed decides which packets are lost.

@@ -34,7 +34,7 @@ type Resolver struct {
 	cfg      Config
 	services serviceCache
 
-	latest   atomic.Pointer[resolution]
+	latest atomic.Pointer[resolution]
 	// renewing is a lock. It is held during a call of the loop, and a mutex would then stop the
 	// virtual clock of a test that has frozen the node.
 	renewing chan struct{}
