@@ -3,90 +3,77 @@ package main
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/long"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
+
+// A process is a store that runs.
+type process struct {
+	*store
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	err     error // This is what run has returned.
+}
+
+func startProcess(ctx context.Context, cfg selkie.Config) (*process, error) {
+	cfg.DataDir = "" // As in main, the node remembers no members.
+	node, err := selkie.Start(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	p := &process{store: &store{node: node}}
+	ctx, p.cancel = context.WithCancel(ctx)
+	p.running.Go(func() { p.err = p.run(ctx) })
+	return p, nil
+}
+
+func (p *process) Shutdown(context.Context) error {
+	p.cancel()
+	p.running.Wait()
+	return p.err
+}
+
+type member = *selkietest.Member[*process]
 
 // A fleet is some stores on a network that loses a few packets, and what clients have written.
 type fleet struct {
 	*testing.T
-	network *mem.Network
-	stores  map[string]*store // by address
-	leave   map[string]func() error
+	cluster *selkietest.Cluster[*process]
 	written map[string]string
 }
 
-func newFleet(t *testing.T, addrs ...string) *fleet {
-	f := &fleet{T: t, network: mem.NewNetwork(), stores: make(map[string]*store), leave: make(map[string]func() error), written: make(map[string]string)}
-	f.network.Latency = time.Millisecond
-	var sent atomic.Uint64
-	f.network.Lost = func(_, _ netip.AddrPort) bool { return sent.Add(1)%50 == 0 }
-	t.Cleanup(func() {
-		for at := range f.stores {
-			f.stop(at)
-		}
+func inFleet(t *testing.T, size int, test func(*fleet, []member)) {
+	selkietest.Run(t, size, startProcess, func(t *testing.T, c *selkietest.Cluster[*process]) {
+		c.SetLoss(0.02)
+		test(&fleet{T: t, cluster: c, written: make(map[string]string)}, c.Members())
 	})
-	for _, at := range addrs {
-		f.start(at)
-	}
-	f.settle()
-	return f
 }
 
-// start starts a store, and waits until it is ready.
-func (f *fleet) start(at string) {
+func (f *fleet) awaitReady(m member) {
 	f.Helper()
-	f.launch(at)
-	if err := f.stores[at].node.WaitReady(f.Context()); err != nil {
+	if err := m.Node().WaitReady(f.Context()); err != nil {
 		f.Fatal(err)
 	}
 }
 
-func (f *fleet) launch(at string) {
+// stop ends a store cleanly, which must succeed.
+func (f *fleet) stop(m member) {
 	f.Helper()
-	conn, err := f.network.Listen(netip.MustParseAddrPort(at))
-	if err != nil {
-		f.Fatal(err)
-	}
-	node, err := selkie.Start(f.Context(), selkie.Config{Transport: conn, Seeds: slices.Collect(maps.Keys(f.stores))})
-	if err != nil {
-		f.Fatal(err)
-	}
-	s := &store{node: node}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() {
-		ended <- s.run(ctx)
-		close(ended)
-	}()
-	f.stores[at], f.leave[at] = s, func() error {
-		cancel()
-		return <-ended
-	}
-}
-
-// stop ends a store without a word, unless it left before.
-func (f *fleet) stop(at string) {
-	node := f.stores[at].node
-	delete(f.stores, at)
-	if err := node.Close(); err != nil {
+	m.Stop()
+	if err := m.Program().err; err != nil {
 		f.Error(err)
 	}
-	_ = f.leave[at]() // it has no node to leave with
 }
 
 // settle waits until each value is with its owners, and nowhere else.
@@ -103,15 +90,16 @@ func (f *fleet) settle() {
 }
 
 func (f *fleet) unsettled() string {
-	for at, s := range f.stores {
+	for _, m := range f.cluster.Running() {
+		at, s := m.Name(), m.Program()
 		alive := 0
 		for m := range s.node.Members() {
 			if m.State == selkie.Alive {
 				alive++
 			}
 		}
-		if alive != len(f.stores) {
-			return fmt.Sprintf("%s knows %d of %d", at, alive, len(f.stores))
+		if alive != len(f.cluster.Running()) {
+			return fmt.Sprintf("%s knows %d of %d", at, alive, len(f.cluster.Running()))
 		}
 		for key := range f.written {
 			owns := slices.ContainsFunc(s.node.Owners(key, copies), func(m selkie.Member) bool { return m.Self })
@@ -125,13 +113,13 @@ func (f *fleet) unsettled() string {
 }
 
 // ask has a store answer a client.
-func ask(s *store, method, path, body string) (int, string) {
+func ask(s *process, method, path, body string) (int, string) {
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
 	return w.Code, w.Body.String()
 }
 
-func (f *fleet) write(s *store, key, value string) {
+func (f *fleet) write(s *process, key, value string) {
 	f.Helper()
 	if code, text := ask(s, "PUT", key, value); code != http.StatusOK {
 		f.Errorf("PUT %s: %d %s", key, code, text)
@@ -142,7 +130,8 @@ func (f *fleet) write(s *store, key, value string) {
 // read reads every value from every store.
 func (f *fleet) read(when string) {
 	f.Helper()
-	for at, s := range f.stores {
+	for _, m := range f.cluster.Running() {
+		at, s := m.Name(), m.Program()
 		for key, value := range f.written {
 			if code, text := ask(s, "GET", key, ""); code != http.StatusOK || text != value {
 				f.Errorf("%s: GET %s of %s: %d %q, want %q", when, key, at, code, text, value)
@@ -152,27 +141,24 @@ func (f *fleet) read(when string) {
 }
 
 func TestValuesOutliveTheirMembers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		addrs := []string{"10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1", "10.0.0.5:1"}
-		f := newFleet(t, addrs...)
+	inFleet(t, 5, func(f *fleet, members []member) {
 		for i := range 60 {
-			f.write(f.stores[addrs[i%5]], fmt.Sprint("/key-", i), fmt.Sprint("value ", i))
+			f.write(members[i%5].Program(), fmt.Sprint("/key-", i), fmt.Sprint("value ", i))
 		}
-		f.write(f.stores[addrs[0]], "/key-7", "another value")
+		f.write(members[0].Program(), "/key-7", "another value")
 		f.read("written")
 		for _, step := range []struct {
 			what string
 			do   func()
 		}{
-			{"one was killed", func() { f.stop(addrs[0]) }},
-			{"one came", func() { f.start("10.0.0.6:1") }},
-			{"one left", func() {
-				if err := f.leave[addrs[1]](); err != nil {
-					t.Error(err)
-				}
-				f.stop(addrs[1])
+			{"one was killed", members[0].Kill},
+			{"one came", func() { f.awaitReady(f.cluster.Add()) }},
+			{"one left", func() { f.stop(members[1]) }},
+			{"one was started again", func() {
+				members[2].Kill()
+				members[2].Restart()
+				f.awaitReady(members[2])
 			}},
-			{"one was started again", func() { f.stop(addrs[2]); f.start(addrs[2]) }},
 		} {
 			step.do()
 			f.read(step.what + ", and not all know it")
@@ -183,7 +169,7 @@ func TestValuesOutliveTheirMembers(t *testing.T) {
 }
 
 // keepReading reads all values through a store, again and again, until the function that it returns is called.
-func (f *fleet) keepReading(s *store, reads *atomic.Int64) (stop func()) {
+func (f *fleet) keepReading(s *process, reads *atomic.Int64) (stop func()) {
 	ctx, cancel := context.WithCancel(f.Context())
 	var reading sync.WaitGroup
 	for key, value := range f.written {
@@ -210,34 +196,35 @@ func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 			if name != "stopped" {
 				long.Only(t)
 			}
-			synctest.Test(t, func(t *testing.T) {
-				addrs := []string{"10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1", "10.0.0.5:1"}
-				f := newFleet(t, addrs...)
+			inFleet(t, 5, func(f *fleet, members []member) {
 				for i := range 20 {
-					f.write(f.stores[addrs[i%5]], fmt.Sprint("/key-", i), fmt.Sprint("value ", i))
+					f.write(members[i%5].Program(), fmt.Sprint("/key-", i), fmt.Sprint("value ", i))
 				}
 				var reads atomic.Int64
 				var stopReading []func()
-				for _, at := range addrs {
-					stopReading = append(stopReading, f.keepReading(f.stores[at], &reads))
+				for _, m := range members {
+					stopReading = append(stopReading, f.keepReading(m.Program(), &reads))
 				}
-				for i, at := range addrs {
+				for i, m := range members {
 					stopReading[i]()
 					if c.isKilled {
 						time.Sleep(time.Second)
-					} else if err := f.leave[at](); err != nil {
-						t.Error(err)
+						m.Kill()
+					} else {
+						f.stop(m)
 					}
-					if f.stop(at); c.moves {
-						at = fmt.Sprintf("10.0.1.%d:1", i+1)
+					if c.moves {
+						m = f.cluster.Add()
+					} else {
+						m.Restart()
 					}
-					f.start(at)
-					stopReading[i] = f.keepReading(f.stores[at], &reads)
+					f.awaitReady(m)
+					stopReading[i] = f.keepReading(m.Program(), &reads)
 				}
 				for _, stop := range stopReading {
 					stop()
 				}
-				t.Log(reads.Load(), "reads")
+				f.Log(reads.Load(), "reads")
 				f.settle()
 				f.read("after the restart")
 			})
@@ -246,10 +233,9 @@ func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 }
 
 func TestValueThatWasSentToAnEarlierOwnerMovesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, "10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1")
-		s := f.stores["10.0.0.1:1"]
-		s.ask(t.Context(), &value{Key: "/late", Data: []byte("value"), Time: 1}, s.node.Owners("/late", copies+1)[1:])
+	inFleet(t, 4, func(f *fleet, members []member) {
+		s := members[0].Program()
+		s.ask(f.Context(), &value{Key: "/late", Data: []byte("value"), Time: 1}, s.node.Owners("/late", copies+1)[1:])
 		f.written["/late"] = "value"
 		f.settle()
 		f.read("after the move")
@@ -257,25 +243,21 @@ func TestValueThatWasSentToAnEarlierOwnerMovesOn(t *testing.T) {
 }
 
 func TestNoValueIsMadeUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, "10.0.0.1:1", "10.0.0.2:1")
-		s := f.stores["10.0.0.1:1"]
+	inFleet(t, 2, func(f *fleet, members []member) {
+		s := members[0].Program()
 		want := func(method, body string, want int) {
-			t.Helper()
+			f.Helper()
 			if code, text := ask(s, method, "/none", body); code != want {
-				t.Errorf("%s: %d %s, want %d", method, code, text, want)
+				f.Errorf("%s: %d %s, want %d", method, code, text, want)
 			}
 		}
 		want("GET", "", http.StatusNotFound)
 		want("PUT", strings.Repeat("x", 1<<18+1), http.StatusRequestEntityTooLarge)
-		f.network.Change(func(n *mem.Network) { // the other machine falls silent
-			n.Lost = func(_, _ netip.AddrPort) bool { return true }
-			n.CutStream = n.Lost
-		})
+		f.cluster.Partition(members[0])
+		f.cluster.Partition(members[1])
 		want("GET", "", http.StatusServiceUnavailable)
 		want("PUT", "x", http.StatusServiceUnavailable)
-		f.launch("10.0.0.3:1") // it knows no other member, but must not conclude that it owns the key
-		s = f.stores["10.0.0.3:1"]
+		s = f.cluster.Add().Program() // it knows no other member, but must not conclude that it owns the key
 		want("GET", "", http.StatusServiceUnavailable)
 	})
 }

@@ -1,44 +1,34 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
+func start(ctx context.Context, cfg selkie.Config) (http.Handler, error) {
+	node, err := selkie.Start(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	go count(node)
+	return handler(node), nil
+}
+
 func TestTheLimitCountsAtAllMembersTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		var members []http.Handler
-		for i := range 3 {
-			conn, err := network.Listen(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 7946))
-			if err != nil {
-				t.Fatal(err)
-			}
-			node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer node.Close()
-			if err := node.Join(t.Context(), "10.0.0.1"); i > 0 && err != nil {
-				t.Fatal(err)
-			}
-			go count(node)
-			members = append(members, handler(node))
-		}
-		time.Sleep(3 * time.Second)
+	selkietest.Run(t, 3, start, func(t *testing.T, c *selkietest.Cluster[http.Handler]) {
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // The counts are per full second.
 		ask := func(member int, method, path, client string) int {
 			r := httptest.NewRequest(method, path, nil)
 			r.RemoteAddr = client + ":1"
 			w := httptest.NewRecorder()
-			members[member].ServeHTTP(w, r)
+			c.Members()[member].Program().ServeHTTP(w, r)
 			return w.Code
 		}
 		served := func(client string) (count int) {

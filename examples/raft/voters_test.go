@@ -2,112 +2,120 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"slices"
+	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
-// A cluster runs servers in virtual time. Gossip and Raft have separate networks.
+// A cluster runs servers in virtual time. Raft has a network of its own, which partitions spare.
 type cluster struct {
-	t       *testing.T
-	gossip  *mem.Network
-	grace   time.Duration
-	servers []*server // the living ones
+	*selkietest.Cluster[*server]
+	t     *testing.T
+	grace time.Duration
+
+	mu         sync.Mutex
+	disks      map[string]disk // by machine
+	transports map[string]*raft.InmemTransport
+}
+
+// A disk has what a server keeps when it restarts or moves.
+type disk struct {
+	name  string
+	store *raft.InmemStore
 }
 
 type server struct {
-	name      string
+	disk
+	cluster   *cluster
 	node      *selkie.Node
 	raft      *raft.Raft
 	transport *raft.InmemTransport
-	store     *raft.InmemStore
-	stop      context.CancelFunc
 }
 
-// newCluster starts a server for each name, at 10.0.0.1 and the following addresses. The first one
-// leads.
-func newCluster(t *testing.T, grace time.Duration, names ...string) *cluster {
-	c := &cluster{t: t, gossip: mem.NewNetwork(), grace: grace}
-	t.Cleanup(func() {
-		for len(c.servers) > 0 {
-			c.kill(c.servers[0])
-		}
-		time.Sleep(time.Minute) // for goroutines that wait for a timer
+// inCluster runs a test with servers that all vote. The first one leads.
+func inCluster(t *testing.T, size int, grace time.Duration, test func(*testing.T, *cluster)) {
+	c := &cluster{grace: grace, disks: make(map[string]disk), transports: make(map[string]*raft.InmemTransport)}
+	selkietest.Run(t, size, c.start, func(t *testing.T, kit *selkietest.Cluster[*server]) {
+		c.t, c.Cluster = t, kit
+		first := c.server(0)
+		alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(first.name), Address: first.transport.LocalAddr()}}}
+		assert.Must(t, first.raft.BootstrapCluster(alone).Error())
+		c.wantLivingVotersAfter(10 * time.Second)
+		test(t, c)
 	})
-	for i, name := range names {
-		c.start(name, i+1, raft.NewInmemStore())
-	}
-	first := c.servers[0]
-	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(first.name), Address: first.transport.LocalAddr()}}}
-	assert.Must(t, first.raft.BootstrapCluster(alone).Error())
-	c.wantLivingVotersAfter(10 * time.Second)
-	return c
 }
 
-// start starts a server at 10.0.0.host.
-func (c *cluster) start(name string, host int, store *raft.InmemStore) *server {
-	addr, transport := raft.NewInmemTransport(raft.ServerAddress(fmt.Sprintf("10.0.0.%d:8300", host)))
-	var seeds []string
-	for _, other := range c.servers {
-		transport.Connect(other.transport.LocalAddr(), other.transport)
-		other.transport.Connect(addr, transport)
-		seeds = append(seeds, other.node.Self().Addr().String())
+func (c *cluster) server(i int) *server { return c.Members()[i].Program() }
+
+func (c *cluster) start(ctx context.Context, cfg selkie.Config) (*server, error) {
+	s := c.newServer(cfg.Name)
+	raftCfg := raftConfig(s.name)
+	raftCfg.LogOutput = io.Discard
+	var err error
+	s.raft, err = raft.NewRaft(raftCfg, noState{}, s.store, s.store, raft.NewInmemSnapshotStore(), s.transport)
+	if err != nil {
+		return nil, err
 	}
-	cfg := raftConfig(name)
-	cfg.LogOutput = io.Discard
-	r, err := raft.NewRaft(cfg, noState{}, store, store, raft.NewInmemSnapshotStore(), transport)
-	assert.Must(c.t, err)
-	conn, err := c.gossip.Listen(netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", host)))
-	assert.Must(c.t, err)
-	ctx, stop := context.WithCancel(c.t.Context())
-	s := &server{name: name, raft: r, transport: transport, store: store, stop: stop}
-	s.node, err = selkie.Start(ctx, selkie.Config{Name: name, Transport: conn, Seeds: seeds, Tags: map[string]string{"raft": string(addr)}})
-	assert.Must(c.t, err)
-	go reconcile(ctx, s.node, r, c.grace)
-	c.servers = append(c.servers, s)
-	return s
+	cfg.Name = s.name
+	cfg.DataDir = ""
+	cfg.Tags["raft"] = string(s.transport.LocalAddr())
+	s.node, err = selkie.Start(ctx, cfg)
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	go reconcile(ctx, s.node, s.raft, c.grace)
+	return s, nil
 }
 
-func (c *cluster) kill(s *server) {
-	c.servers = slices.DeleteFunc(c.servers, func(other *server) bool { return other == s })
-	s.stop()
-	s.node.Close()
+// newServer connects a machine to Raft's network. A new machine gives its name to the server.
+func (c *cluster) newServer(host string) *server {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, hasDisk := c.disks[host]; !hasDisk {
+		c.disks[host] = disk{host, raft.NewInmemStore()}
+	}
+	addr, transport := raft.NewInmemTransport(raft.ServerAddress(host + ":8300"))
+	for _, other := range c.transports {
+		transport.Connect(other.LocalAddr(), other)
+		other.Connect(addr, transport)
+	}
+	c.transports[string(addr)] = transport
+	return &server{disk: c.disks[host], cluster: c, transport: transport}
+}
+
+// Close takes the server off Raft's network, and ends it.
+func (s *server) Close() error {
+	s.cluster.mu.Lock()
+	defer s.cluster.mu.Unlock()
+	delete(s.cluster.transports, string(s.transport.LocalAddr()))
+	for _, other := range s.cluster.transports {
+		other.Disconnect(s.transport.LocalAddr())
+	}
 	s.raft.Shutdown()
-	for _, other := range c.servers {
-		other.transport.Disconnect(s.transport.LocalAddr())
-	}
-}
-
-// cutGossip separates some servers from the others, or nobody if there are none. Raft still reaches
-// all.
-func (c *cluster) cutGossip(side ...*server) {
-	inside := make(map[netip.Addr]bool)
-	for _, s := range side {
-		inside[s.node.Self().Addr().Addr()] = true
-	}
-	crosses := func(from, to netip.AddrPort) bool { return inside[from.Addr()] != inside[to.Addr()] }
-	c.gossip.Change(func(n *mem.Network) { n.Lost, n.CutStream = crosses, crosses })
+	return nil
 }
 
 func (c *cluster) wantLivingVotersAfter(d time.Duration) {
 	c.t.Helper()
 	time.Sleep(d)
 	var want []string
-	for _, s := range c.servers {
+	for _, m := range c.Running() {
+		s := m.Program()
 		want = append(want, fmt.Sprint(s.name, "@", s.transport.LocalAddr()))
 	}
 	slices.Sort(want)
-	for _, s := range c.servers {
+	for _, m := range c.Running() {
+		s := m.Program()
 		if got := voters(s.raft); !slices.Equal(got, want) {
 			c.t.Fatalf("%s has the voters %v, want %v", s.name, got, want)
 		}
@@ -131,48 +139,47 @@ func (s *server) wantChanges(t *testing.T, after uint64, want int) {
 }
 
 func TestMovedServerNeverLosesItsVote(t *testing.T) {
-	for _, host := range []int{0, 9} { // before and after the old address, in the order of the members
-		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, 10*time.Second, "a", "b", "c")
-			leader, old := c.servers[0], c.servers[2]
+	inCluster(t, 3, 10*time.Second, func(t *testing.T, c *cluster) {
+		leader, home := c.server(0), c.Members()[2]
+		c.disks["m4"] = c.disks["m3"]
+		// The new address comes after the old one in the order of the members, and then before it.
+		for _, startElsewhere := range []func(){func() { c.Add() }, home.Restart} {
 			before := leader.raft.LastIndex()
-			c.cutGossip(old) // its machine dies, so it stays alive in the lists for a while
-			c.kill(old)
-			c.start(old.name, host, old.store)
+			c.Running()[2].CutPower()    // It stays alive in the lists for a while.
+			time.Sleep(time.Millisecond) // Its Raft lets go of the store.
+			startElsewhere()
 			c.wantLivingVotersAfter(time.Minute)
 			leader.wantChanges(t, before, 1)
-		})
-	}
+		}
+	})
 }
 
 func TestNewIDReplacesTheOldOneWithoutGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, time.Hour, "a", "b", "c")
-		c.kill(c.servers[2])
-		c.start("new", 3, raft.NewInmemStore())
+	inCluster(t, 3, time.Hour, func(t *testing.T, c *cluster) {
+		c.Members()[2].Kill()
+		c.disks["m3"] = disk{"new", raft.NewInmemStore()}
+		c.Members()[2].Restart()
 		c.wantLivingVotersAfter(10 * time.Second)
 	})
 }
 
 func TestKilledLeaderIsRemovedAndCanReturn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 10*time.Second, "a", "b", "c")
-		leader := c.servers[0]
-		c.kill(leader)
+	inCluster(t, 3, 10*time.Second, func(t *testing.T, c *cluster) {
+		leader := c.Members()[0]
+		leader.Kill()
 		c.wantLivingVotersAfter(30 * time.Second)
-		c.start(leader.name, 1, leader.store)
+		leader.Restart()
 		c.wantLivingVotersAfter(10 * time.Second)
 	})
 }
 
 func TestRestartWithinTheGracePeriodChangesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 30*time.Second, "a", "b", "c")
-		leader, old := c.servers[0], c.servers[2]
+	inCluster(t, 3, 30*time.Second, func(t *testing.T, c *cluster) {
+		leader, old := c.server(0), c.Members()[2]
 		before := leader.raft.LastIndex()
-		c.kill(old)
+		old.Kill()
 		time.Sleep(20 * time.Second)
-		c.start(old.name, 3, old.store)
+		old.Restart()
 		c.wantLivingVotersAfter(time.Minute)
 		leader.wantChanges(t, before, 0)
 	})
@@ -180,16 +187,15 @@ func TestRestartWithinTheGracePeriodChangesNothing(t *testing.T) {
 
 func TestLeaderWhoseGossipIsCutOffRemovesNobody(t *testing.T) {
 	for _, side := range []int{1, 2} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, 10*time.Second, "a", "b", "c", "d", "e")
-			leader := c.servers[0]
+		inCluster(t, 5, 10*time.Second, func(t *testing.T, c *cluster) {
+			leader := c.server(0)
 			before := leader.raft.LastIndex()
-			c.cutGossip(c.servers[:side]...)
+			c.Partition(c.Members()[:side]...)
 			time.Sleep(2 * time.Minute)
-			if m, _ := leader.node.MemberNamed("e"); m.State != selkie.Down || leader.raft.State() != raft.Leader {
+			if m, _ := leader.node.MemberNamed("m5"); m.State != selkie.Down || leader.raft.State() != raft.Leader {
 				t.Fatalf("the first server is %v and lists %v, want a leader that takes it for down", leader.raft.State(), m)
 			}
-			c.cutGossip()
+			c.Heal()
 			c.wantLivingVotersAfter(2 * time.Minute)
 			leader.wantChanges(t, before, 0)
 		})
@@ -197,29 +203,27 @@ func TestLeaderWhoseGossipIsCutOffRemovesNobody(t *testing.T) {
 }
 
 func TestActiveMemberThatRaftCannotReachKeepsItsVote(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 10*time.Second, "a", "b", "c")
-		leader := c.servers[0]
+	inCluster(t, 3, 10*time.Second, func(t *testing.T, c *cluster) {
+		leader := c.server(0)
 		before := leader.raft.LastIndex()
-		leader.transport.Disconnect(c.servers[2].transport.LocalAddr())
+		leader.transport.Disconnect(c.server(2).transport.LocalAddr())
 		c.wantLivingVotersAfter(time.Minute)
 		leader.wantChanges(t, before, 0)
 	})
 }
 
 func TestLeaderRemovesAServerThatDiedBeforeItJoined(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2*time.Minute, "a", "b", "c")
-		dead := c.servers[2]
-		c.kill(dead)
+	inCluster(t, 3, 2*time.Minute, func(t *testing.T, c *cluster) {
+		dead := c.Members()[2]
+		dead.Kill()
 		time.Sleep(time.Minute)
-		for _, s := range c.servers { // Otherwise they would tell the new server of the failure.
-			assert.Must(t, s.node.Forget(dead.node.Self().ID))
+		for _, m := range c.Running() { // Otherwise they would tell the new server of the failure.
+			assert.Must(t, m.Node().Forget(dead.Node().Self().ID))
 		}
-		late := c.start("d", 4, raft.NewInmemStore())
+		late := c.Add().Program()
 		time.Sleep(5 * time.Second)
-		assert.Must(t, c.servers[0].raft.LeadershipTransferToServer("d", late.transport.LocalAddr()).Error())
-		if m, listed := late.node.MemberNamed("c"); listed || len(voters(late.raft)) != 4 {
+		assert.Must(t, c.server(0).raft.LeadershipTransferToServer("m4", late.transport.LocalAddr()).Error())
+		if m, listed := late.node.MemberNamed("m3"); listed || len(voters(late.raft)) != 4 {
 			t.Fatalf("the new leader lists %v and has the voters %v, want a voter that it does not list", m, voters(late.raft))
 		}
 		c.wantLivingVotersAfter(3 * time.Minute)

@@ -2,22 +2,19 @@ package main
 
 import (
 	"context"
-	"net/netip"
-	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/leader"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
 // names are the members. All of them vote, so a majority remains when two are cut off.
-var names = []string{"a", "b", "c", "d", "e"}
+var names = []string{"m1", "m2", "m3", "m4", "m5"}
 
 // A cluster runs schedulers, in memory or as processes. A member keeps its directory when it
 // restarts.
@@ -78,12 +75,9 @@ func cutOff(c cluster, members ...int) {
 // A tally counts the jobs of a scenario.
 type tally struct{ ran, twice, missed int }
 
-// check plays a scenario. No job may run twice, and none may be missed except at the start and in a
-// takeover.
+// check plays a scenario in a cluster that has just started. No job may run twice, and none may be
+// missed except at the start and in a takeover.
 func (s scenario) check(t testing.TB, c cluster) tally {
-	for i := range names {
-		c.start(i, i > 0)
-	}
 	time.Sleep(36 * time.Second) // a new group waits for 30 s after its first election
 	if len(c.runs()) == 0 {
 		t.Fatal("no job has run")
@@ -120,14 +114,9 @@ func TestNoJobRunsTwiceAndOnlyATakeoverMissesOne(t *testing.T) {
 	for _, s := range long.Pick(scenarios[:1], scenarios) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				c := &memCluster{t: t, dir: t.TempDir(), network: mem.NewNetwork(), members: make(map[int]member)}
-				c.network.Latency = time.Millisecond
-				defer func() {
-					for i := range c.members {
-						c.kill(i)
-					}
-				}()
+			c := new(memCluster)
+			selkietest.Run(t, len(names), c.startScheduler, func(t *testing.T, kit *selkietest.Cluster[*scheduler]) {
+				c.t, c.kit = t, kit
 				t.Logf("%+v", s.check(t, c))
 			})
 		})
@@ -136,79 +125,74 @@ func TestNoJobRunsTwiceAndOnlyATakeoverMissesOne(t *testing.T) {
 
 // A memCluster runs in virtual time.
 type memCluster struct {
-	t       *testing.T
-	dir     string
-	network *mem.Network
-	members map[int]member
+	t            *testing.T
+	kit          *selkietest.Cluster[*scheduler]
+	withoutSeeds bool // This applies to the next start.
 
 	mu  sync.Mutex
 	ran []jobRun
 }
 
-type member struct {
-	node   *selkie.Node
-	cancel context.CancelFunc
-	result chan error
+// A scheduler is one process of the program.
+type scheduler struct {
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	err     error // This is what run has returned.
 }
 
-func address(member int) netip.AddrPort {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 77, 0, byte(1 + member)}), 7946)
+func (s *scheduler) Shutdown(context.Context) error {
+	s.cancel()
+	s.running.Wait()
+	return s.err
 }
 
-// seeds returns the addresses of the first two members, or none.
-func seeds(wanted bool) []string {
-	if !wanted {
-		return nil
+func (c *memCluster) startScheduler(ctx context.Context, cfg selkie.Config) (*scheduler, error) {
+	group := leader.Config{Dir: cfg.DataDir, Voters: names}
+	cfg.DataDir = "" // As in main, the node remembers no members.
+	if c.withoutSeeds {
+		cfg.Seeds = nil
 	}
-	return []string{address(0).String(), address(1).String()}
+	node, err := selkie.Start(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	s := new(scheduler)
+	ctx, s.cancel = context.WithCancel(ctx)
+	s.running.Go(func() {
+		s.err = run(ctx, node, group, func(_ context.Context, due time.Time, token uint64) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.ran = append(c.ran, jobRun{due, slices.Index(names, cfg.Name), token})
+		})
+	})
+	return s, nil
 }
 
 func (c *memCluster) start(i int, withSeeds bool) {
-	conn, err := c.network.Listen(address(i))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	node, err := selkie.Start(c.t.Context(), selkie.Config{Name: names[i], Transport: conn, Seeds: seeds(withSeeds)})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(c.t.Context())
-	m := member{node, cancel, make(chan error, 1)}
-	c.members[i] = m
-	go func() {
-		m.result <- run(ctx, node, leader.Config{Dir: filepath.Join(c.dir, names[i]), Voters: names}, func(_ context.Context, due time.Time, token uint64) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.ran = append(c.ran, jobRun{due, i, token})
-		})
-	}()
+	c.withoutSeeds = !withSeeds
+	c.kit.Members()[i].Restart()
 }
 
 func (c *memCluster) stop(i int) {
-	m := c.members[i]
-	delete(c.members, i)
-	defer m.node.Close()
-	m.cancel()
-	if err := <-m.result; err != nil {
-		c.t.Errorf("%s: %v", names[i], err)
+	m := c.kit.Members()[i]
+	m.Stop()
+	if err := m.Program().err; err != nil {
+		c.t.Errorf("%s: %v", m.Name(), err)
 	}
 }
 
-// kill closes the node first, so that the others hear of no release and no leave.
-func (c *memCluster) kill(i int) {
-	m := c.members[i]
-	delete(c.members, i)
-	m.node.Close()
-	m.cancel()
-	<-m.result
-}
+func (c *memCluster) kill(i int) { c.kit.Members()[i].Kill() }
 
 func (c *memCluster) cut(members ...int) {
-	isCut := func(at netip.AddrPort) bool {
-		return slices.ContainsFunc(members, func(i int) bool { return address(i).Addr() == at.Addr() })
+	if len(members) == 0 {
+		c.kit.Heal()
+		return
 	}
-	crosses := func(from, to netip.AddrPort) bool { return isCut(from) != isCut(to) }
-	c.network.Change(func(n *mem.Network) { n.Lost, n.CutStream = crosses, crosses })
+	var side []*selkietest.Member[*scheduler]
+	for _, i := range members {
+		side = append(side, c.kit.Members()[i])
+	}
+	c.kit.Partition(side...)
 }
 
 func (c *memCluster) runs() []jobRun {

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/base64"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +41,9 @@ func BenchmarkScheduler(b *testing.B) {
 			var sum tally
 			for b.Loop() {
 				c := &realCluster{t: b, dir: b.TempDir(), network: netns.New(b, len(names)), members: make(map[int]*agenttest.Process)}
+				for i := range names {
+					c.start(i, i > 0)
+				}
 				one := s.check(b, c)
 				sum = tally{sum.ran + one.ran, sum.twice + one.twice, sum.missed + one.missed}
 				for i := range names {
@@ -61,6 +65,18 @@ type realCluster struct {
 	network *netns.Network
 	members map[int]*agenttest.Process
 	all     []*agenttest.Process // including those that have ended
+}
+
+func address(member int) netip.AddrPort {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 77, 0, byte(1 + member)}), 7946)
+}
+
+// seeds returns the addresses of the first two members, or none.
+func seeds(wanted bool) []string {
+	if !wanted {
+		return nil
+	}
+	return []string{address(0).String(), address(1).String()}
 }
 
 func (c *realCluster) start(i int, withSeeds bool) {

@@ -1,46 +1,41 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net/http/httptest"
-	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
+// A client returns the body of a member's answer.
+type client func(method, path string) string
+
+func start(ctx context.Context, cfg selkie.Config) (client, error) {
+	cfg.Name = "" // The program gives its members no names.
+	node, err := selkie.Start(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	handler := serve(ctx, node)
+	return func(method, path string) string {
+		w := httptest.NewRecorder()
+		handler.ServeHTTP(w, httptest.NewRequest(method, path, nil))
+		return w.Body.String()
+	}, nil
+}
+
 func TestAServiceIsOneWhicheverMemberAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		start := func(i int) (ask func(method, path string) string) {
-			conn, err := network.Listen(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), 7946))
-			if err != nil {
-				t.Fatal(err)
-			}
-			node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { node.Close() })
-			if err := node.Join(t.Context(), "10.0.0.1"); i > 1 && err != nil {
-				t.Fatal(err)
-			}
-			handler := serve(t.Context(), node)
-			return func(method, path string) string {
-				w := httptest.NewRecorder()
-				handler.ServeHTTP(w, httptest.NewRequest(method, path, nil))
-				return w.Body.String()
-			}
-		}
-		first, second := start(1), start(2)
+	selkietest.Run(t, 2, start, func(t *testing.T, c *selkietest.Cluster[client]) {
+		first, second := c.Members()[0].Program(), c.Members()[1].Program()
 		if failed := first("PUT", "/greeting/Ahoy"); failed != "" {
 			t.Error(failed)
 		}
-		late := start(3)
+		late := c.Add().Program()
 		time.Sleep(5 * time.Second)
 		owners := make(map[string]bool)
 		for i := range 20 {

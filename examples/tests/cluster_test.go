@@ -1,40 +1,36 @@
 package tests
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
-	"net/netip"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
-// start starts a node at 10.0.0.host, and closes it when the test ends.
-func start(t *testing.T, network *mem.Network, host int, cfg selkie.Config) *selkie.Node {
-	t.Helper()
-	conn, err := network.Listen(netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", host)))
-	if err != nil {
-		t.Fatal(err)
+type cluster = selkietest.Cluster[*selkie.Node]
+
+// startWith returns a start function that changes the Config first.
+func startWith(change func(*selkie.Config)) func(context.Context, selkie.Config) (*selkie.Node, error) {
+	return func(ctx context.Context, cfg selkie.Config) (*selkie.Node, error) {
+		change(&cfg)
+		return selkie.Start(ctx, cfg)
 	}
-	cfg.Transport = conn
-	node, err := selkie.Start(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
+}
+
+func nodesOf(c *cluster) (nodes []*selkie.Node) {
+	for _, m := range c.Members() {
+		nodes = append(nodes, m.Node())
 	}
-	t.Cleanup(func() { node.Close() })
-	return node
+	return nodes
 }
 
 func TestCloseIsACrashAndLeaveIsNot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		cfg := selkie.Config{Seeds: []string{"10.0.0.1"}}
-		a, b, c := start(t, network, 1, cfg), start(t, network, 2, cfg), start(t, network, 3, cfg)
-		time.Sleep(10 * time.Second)
-
+	selkietest.Run(t, 3, selkie.Start, func(t *testing.T, members *cluster) {
+		nodes := nodesOf(members)
+		a, b, c := nodes[0], nodes[1], nodes[2]
 		b.Close()
 		time.Sleep(10 * time.Second)
 		if err := c.Leave(t.Context()); err != nil {

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"testing"
@@ -11,6 +12,22 @@ import (
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
+
+// start starts a node at 10.0.0.host, and closes it when the test ends.
+func start(t *testing.T, network *mem.Network, host int, cfg selkie.Config) *selkie.Node {
+	t.Helper()
+	conn, err := network.Listen(netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", host)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg.Transport = conn
+	node, err := selkie.Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	return node
+}
 
 func TestNodeJoinsInTheFormatOfFoca(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

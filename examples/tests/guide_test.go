@@ -10,21 +10,20 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/selkietest"
 	"github.com/selkie-go/selkie/swim/swimtest"
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestSourceFindsSeeds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "seeds")
-		if err := os.WriteFile(path, []byte("10.0.0.1:7946\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var cfg selkie.Config
+	path := filepath.Join(t.TempDir(), "seeds")
+	if err := os.WriteFile(path, []byte("10.0.0.1:7946\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start := startWith(func(cfg *selkie.Config) {
+		cfg.Seeds = nil
 		cfg.Sources = []selkie.SeedSource{{
 			Name: "seed file",
 			Find: func(context.Context) ([]string, error) {
@@ -32,8 +31,9 @@ func TestSourceFindsSeeds(t *testing.T) {
 				return strings.Fields(string(text)), err
 			},
 		}}
-		network := mem.NewNetwork()
-		a, b := start(t, network, 1, cfg), start(t, network, 2, cfg)
+	})
+	selkietest.Run(t, 1, start, func(t *testing.T, c *cluster) {
+		a, b := c.Members()[0].Node(), c.Add().Node()
 		time.Sleep(5 * time.Second)
 		if _, ok := b.Member(a.Self().Addr()); !ok {
 			t.Error("the seed was not found")
@@ -52,15 +52,14 @@ func TestMergeFunctionKeepsTheHighestValue(t *testing.T) {
 	cfg.Merge = map[string]selkie.MergeFunc{"last-seen": highest}
 
 	swimtest.Merge(t, highest, "ann", []byte("09:00"), []byte("12:30"), []byte("17:45"))
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		a, b := start(t, network, 1, cfg), start(t, network, 2, cfg)
+	start := startWith(func(c *selkie.Config) { c.Merge = cfg.Merge })
+	selkietest.Run(t, 2, start, func(t *testing.T, c *cluster) {
+		a, b := c.Members()[0].Node(), c.Members()[1].Node()
+		c.Partition(c.Members()[1])
 		_ = a.Map("last-seen").Set("ann", []byte("17:45"))
 		time.Sleep(time.Second)
 		_ = b.Map("last-seen").Set("ann", []byte("09:00"))
-		if err := b.Join(t.Context(), "10.0.0.1"); err != nil {
-			t.Fatal(err)
-		}
+		c.Heal()
 		time.Sleep(5 * time.Second)
 		for _, node := range []*selkie.Node{a, b} {
 			if got, _ := node.Map("last-seen").Get("ann"); string(got) != "17:45" {
@@ -71,10 +70,12 @@ func TestMergeFunctionKeepsTheHighestValue(t *testing.T) {
 }
 
 func TestTopicGetsOnlyItsOwnBroadcasts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network, cfg, ctx := mem.NewNetwork(), selkie.Config{Seeds: []string{"10.0.0.1"}}, t.Context()
+	start := startWith(func(cfg *selkie.Config) {
 		cfg.Topics = []string{"cache"}
-		other, node, evicted := start(t, network, 1, cfg), start(t, network, 2, cfg), make(chan string, 2)
+	})
+	selkietest.Run(t, 2, start, func(t *testing.T, c *cluster) {
+		other, node := c.Members()[0].Node(), c.Members()[1].Node()
+		ctx, evicted := t.Context(), make(chan string, 2)
 		evict := func(key string) { evicted <- key }
 		cache := node.Topic("cache")
 		go func() {
@@ -93,11 +94,8 @@ func TestTopicGetsOnlyItsOwnBroadcasts(t *testing.T) {
 }
 
 func TestRequestAllAsksEveryMember(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		var node *selkie.Node
-		for host := 1; host <= 3; host++ {
-			node = start(t, network, host, selkie.Config{Seeds: []string{"10.0.0.1"}})
+	selkietest.Run(t, 3, selkie.Start, func(t *testing.T, c *cluster) {
+		for _, node := range nodesOf(c) {
 			messages := node.Receive(t.Context())
 			go func() {
 				for m := range messages {
@@ -105,9 +103,8 @@ func TestRequestAllAsksEveryMember(t *testing.T) {
 				}
 			}()
 		}
-		time.Sleep(5 * time.Second)
 
-		w, ctx := new(strings.Builder), t.Context()
+		node, w, ctx := c.Members()[2].Node(), new(strings.Builder), t.Context()
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		for r := range node.RequestAll(ctx, []byte("version"), node.Members()) {
@@ -120,18 +117,19 @@ func TestRequestAllAsksEveryMember(t *testing.T) {
 }
 
 func TestOwnersFollowZonesAndWeights(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		cfg := selkie.Config{Seeds: []string{"10.0.0.1"}}
-		cfg.Tags = map[string]string{"zone": "eu-1", "weight": "2"}
-		node := start(t, network, 1, cfg)
-		start(t, network, 2, cfg)
-		cfg.Tags = map[string]string{"zone": "eu-2"}
-		alone := start(t, network, 3, cfg).Self().ID
-		cfg.Tags = map[string]string{"zone": "eu-3", "weight": "0"}
-		drained := start(t, network, 4, cfg).Self().ID
-		time.Sleep(5 * time.Second)
-
+	start := startWith(func(cfg *selkie.Config) {
+		switch cfg.Name {
+		case "m3":
+			cfg.Tags = map[string]string{"zone": "eu-2"}
+		case "m4":
+			cfg.Tags = map[string]string{"zone": "eu-3", "weight": "0"}
+		default:
+			cfg.Tags = map[string]string{"zone": "eu-1", "weight": "2"}
+		}
+	})
+	selkietest.Run(t, 4, start, func(t *testing.T, c *cluster) {
+		nodes := nodesOf(c)
+		node, alone, drained := nodes[0], nodes[2].Self().ID, nodes[3].Self().ID
 		for key := range 100 {
 			owners := node.Owners(fmt.Sprint(key), 2)
 			first, second := owners[0].ID, owners[1].ID
@@ -160,10 +158,13 @@ func TestEachShardIsLoadedByItsOwner(t *testing.T) {
 			before = now
 		}
 	}
-	synctest.Test(t, func(t *testing.T) {
-		network, loaded := mem.NewNetwork(), make(map[*selkie.Node]*sync.Map)
-		for host := 1; host <= 3; host++ {
-			node := start(t, network, host, selkie.Config{Seeds: []string{"10.0.0.1"}})
+	selkietest.Run(t, 1, selkie.Start, func(t *testing.T, c *cluster) {
+		loaded := make(map[*selkie.Node]*sync.Map)
+		for i := range 3 {
+			if i > 0 {
+				c.Add()
+			}
+			node := c.Members()[i].Node()
 			loaded[node] = new(sync.Map)
 			go follow(t.Context(), node, loaded[node])
 			time.Sleep(5 * time.Second)

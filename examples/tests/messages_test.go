@@ -11,18 +11,15 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
-// startPair starts two nodes that know each other.
-func startPair(t *testing.T) (a, b *selkie.Node) {
+// withPair runs a test with two nodes that know each other.
+func withPair(t *testing.T, test func(t *testing.T, a, b *selkie.Node)) {
 	t.Helper()
-	network := mem.NewNetwork()
-	a, b = start(t, network, 1, selkie.Config{}), start(t, network, 2, selkie.Config{Seeds: []string{"10.0.0.1"}})
-	if err := b.WaitReady(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return a, b
+	selkietest.Run(t, 2, selkie.Start, func(t *testing.T, c *cluster) {
+		test(t, c.Members()[0].Node(), c.Members()[1].Node())
+	})
 }
 
 func TestSyncedWriteIsAtTheOtherMember(t *testing.T) {
@@ -38,8 +35,7 @@ func TestSyncedWriteIsAtTheOtherMember(t *testing.T) {
 			fmt.Fprintf(w, "%s=%s\n", entry.Key, entry.Value) // Value is nil after a deletion
 		}
 	}
-	synctest.Test(t, func(t *testing.T) {
-		a, b := startPair(t)
+	withPair(t, func(t *testing.T, a, b *selkie.Node) {
 		if err := write(t.Context(), b); err != nil {
 			t.Fatal(err)
 		}
@@ -53,8 +49,7 @@ func TestSyncedWriteIsAtTheOtherMember(t *testing.T) {
 }
 
 func TestFirstBatchHasTheWholeMap(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, node := startPair(t)
+	withPair(t, func(t *testing.T, _, node *selkie.Node) {
 		for _, key := range []string{"burst", "rate"} {
 			if err := node.Map("settings").Set(key, []byte("100")); err != nil {
 				t.Fatal(err)
@@ -84,8 +79,7 @@ func TestOneLoopReceivesMessagesAndRequests(t *testing.T) {
 			}
 		}
 	}
-	synctest.Test(t, func(t *testing.T) {
-		other, node := startPair(t)
+	withPair(t, func(t *testing.T, other, node *selkie.Node) {
 		ctx, member := t.Context(), other.Self()
 		var got strings.Builder
 		go receive(ctx, other, &got)

@@ -7,12 +7,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/long"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
 // spread gives each shard in turn to the first of its owners that has room.
@@ -58,31 +57,19 @@ func currentView(t *testing.T, node *selkie.Node) selkie.Ownership {
 	return selkie.Ownership{}
 }
 
-// startTagged starts a cluster whose members have the tags that a function gives to each host.
-func startTagged(t *testing.T, size int, tags func(host int) map[string]string) []*selkie.Node {
-	t.Helper()
-	network := mem.NewNetwork()
-	var nodes []*selkie.Node
-	for host := 1; host <= size; host++ {
-		cfg := selkie.Config{Seeds: []string{"10.0.0.1"}, Tags: tags(host)}
-		nodes = append(nodes, start(t, network, host, cfg))
-	}
-	time.Sleep(10 * time.Second)
-	return nodes
-}
+func noTags(*selkie.Config) {}
 
-func noTags(int) map[string]string { return nil }
-
-func zonesAndWeights(host int) map[string]string {
-	return map[string]string{"zone": fmt.Sprint(host % 3), "weight": fmt.Sprint(host)}
+func zonesAndWeights(cfg *selkie.Config) {
+	host := int(cfg.Transport.LocalAddr().Addr().As4()[3])
+	cfg.Tags = map[string]string{"zone": fmt.Sprint(host % 3), "weight": fmt.Sprint(host)}
 }
 
 // viewsBySize lets ten members leave one by one, and returns the view of each number of members.
-func viewsBySize(t *testing.T, tags func(host int) map[string]string) map[int]selkie.Ownership {
+func viewsBySize(t *testing.T, tags func(*selkie.Config)) map[int]selkie.Ownership {
 	t.Helper()
 	views := make(map[int]selkie.Ownership)
-	synctest.Test(t, func(t *testing.T) {
-		nodes := startTagged(t, 10, tags)
+	selkietest.Run(t, 10, startWith(tags), func(t *testing.T, c *cluster) {
+		nodes := nodesOf(c)
 		for size := len(nodes); size > 0; size-- {
 			views[size] = currentView(t, nodes[0])
 			if err := nodes[size-1].Leave(t.Context()); err != nil {
@@ -123,7 +110,7 @@ func countMoves(before, after map[string]selkie.Member) (moves int) {
 
 func TestSpreadCountsDifferByAtMostOne(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for _, tags := range []func(int) map[string]string{noTags, zonesAndWeights} {
+	for _, tags := range []func(*selkie.Config){noTags, zonesAndWeights} {
 		views := viewsBySize(t, tags)
 		for members := 1; members <= len(views); members++ {
 			for count := range long.Pick(22, 130) {
@@ -144,8 +131,8 @@ func TestSpreadAssignsNothingWithoutOwners(t *testing.T) {
 }
 
 func TestSpreadAgreesOnAllMembersAndSkipsThoseThatOwnNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := startTagged(t, 5, noTags)
+	selkietest.Run(t, 5, selkie.Start, func(t *testing.T, c *cluster) {
+		nodes := nodesOf(c)
 		if err := nodes[3].Drain("maintenance"); err != nil {
 			t.Fatal(err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -23,8 +22,7 @@ func currentRules(ctx context.Context, node *selkie.Node) ([]byte, error) {
 }
 
 func TestReaderWaitsForAVersionWhoseNameArrivesFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		writer, reader := startPair(t)
+	withPair(t, func(t *testing.T, writer, reader *selkie.Node) {
 		write := func(key, value string) {
 			if err := writer.Map("rules").Set(key, []byte(value)); err != nil {
 				t.Error(err)
