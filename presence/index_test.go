@@ -37,8 +37,8 @@ func TestIndexAgreesWithASet(t *testing.T) {
 }
 
 func TestPrefixFollowsTheEntriesOfAllMembers(t *testing.T) {
-	inWorld(t, 3, func(t *testing.T, w *world) {
-		a, b, c := w.members[0], w.members[1], w.members[2]
+	atSite(t, 3, func(t *testing.T, s site) {
+		a, b, c := s.member(0), s.member(1), s.member(2)
 		keys := func(prefix string) (all []string) {
 			for e := range a.WithPrefix(prefix) {
 				all = append(all, e.Key+"="+string(e.Value))
@@ -56,7 +56,7 @@ func TestPrefixFollowsTheEntriesOfAllMembers(t *testing.T) {
 		time.Sleep(time.Second)
 		assert.Equal(t, "after changes", keys("lobby/"), []string{"lobby/ada=4", "lobby/ben=5", "lobby/ben=3"})
 		b.delete("lobby/ben")
-		c.kill()
+		s.Members()[2].Kill()
 		time.Sleep(10 * time.Second)
 		assert.Equal(t, "after a deletion and a crash", keys(""), []string{"lobby/ada=4", "lobby2/ben=2"})
 		assert.Must(t, a.node.Close())

@@ -31,38 +31,38 @@ func describe(entries []Entry) (lines []string) {
 
 func TestOneKeyCanBeOnSeveralMembers(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 3, func(t *testing.T, w *world) {
-		a, b, c := w.members[0], w.members[1], w.members[2]
+	atSite(t, 3, func(t *testing.T, s site) {
+		a, b, c := s.member(0), s.member(1), s.member(2)
 		b.set(t, "ada", "laptop")
 		a.set(t, "grace", "")
 		a.set(t, "ada", "phone")
 		assert.Equal(t, "the writer's own read", describe(a.Get("grace")), []string{"grace= at 10.0.0.1"})
-		w.within(moment, w.checkTables)
+		s.awaitTables(moment)
 		assert.Equal(t, "one key", describe(c.Get("ada")), []string{"ada=phone at 10.0.0.1", "ada=laptop at 10.0.0.2"})
 		assert.Equal(t, "all entries", describe(slices.Collect(c.All())), append(describe(c.Get("ada")), "grace= at 10.0.0.1"))
 		assert.Equal(t, "the count", c.Stats().Entries, 3)
 
 		c.delete("ada")
 		a.delete("ada")
-		w.within(moment, w.checkTables)
+		s.awaitTables(moment)
 		assert.Equal(t, "the key afterwards", describe(c.Get("ada")), []string{"ada=laptop at 10.0.0.2"})
 	})
 }
 
 func TestSetCopiesTheValue(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 1, func(t *testing.T, w *world) {
+	atSite(t, 1, func(t *testing.T, s site) {
 		value := []byte("phone")
-		assert.Must(t, w.members[0].Set("ada", value))
+		assert.Must(t, s.member(0).Set("ada", value))
 		clear(value)
-		assert.Equal(t, "the value", string(w.members[0].Get("ada")[0].Value), "phone")
+		assert.Equal(t, "the value", string(s.member(0).Get("ada")[0].Value), "phone")
 	})
 }
 
 func TestOpenReturnsOneTableForEachName(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 2, func(t *testing.T, w *world) {
-		a, b := w.members[0], w.members[1]
+	atSite(t, 2, func(t *testing.T, s site) {
+		a, b := s.member(0), s.member(1)
 		again, err := Open(a.node, "online")
 		assert.Must(t, err)
 		assert.Equal(t, "the table is the same", again == a.Table, true)
@@ -95,12 +95,12 @@ func TestClosingTheNodeEndsTheTable(t *testing.T) {
 
 func TestEntriesVanishWithTheDownEventInOneBatch(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 3, func(t *testing.T, w *world) {
-		reader, victim := w.members[0], w.members[2]
+	atSite(t, 3, func(t *testing.T, s site) {
+		reader, victim := s.member(0), s.member(2)
 		victim.logIn(t, 0, 3000)
-		w.within(time.Second, w.checkTables)
+		s.awaitTables(time.Second)
 		watcher := reader.mirror(t)
-		time.AfterFunc(time.Second, victim.socket.Host().PowerOff)
+		s.Members()[2].CutPower()
 		for event := range reader.node.Watch(t.Context()) {
 			if event.Kind == selkie.EventDown {
 				break
@@ -119,26 +119,27 @@ func TestEntriesVanishWithTheDownEventInOneBatch(t *testing.T) {
 func TestEntriesReturnAfterAPartitionWithoutANewCopy(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
-	inWorld(t, 4, func(t *testing.T, w *world) {
-		for i, m := range w.members {
+	atSite(t, 4, func(t *testing.T, s site) {
+		for i, m := range s.members() {
 			m.logIn(t, 1000*i, 1000*(i+1))
 		}
-		w.within(time.Second, w.checkTables)
-		reader, absent := w.members[0], w.members[3]
+		s.awaitTables(time.Second)
+		reader, absent := s.member(0), s.member(3)
 		copies := reader.Stats().Copies
-		w.cut(nodetest.Around(absent.addr.String()))
+		s.Partition(s.Members()[3])
 		time.Sleep(45 * time.Second)
-		assert.Must(t, reader.listing().differs(entriesOf(w.members[:3]...)))
-		w.within(time.Minute, func() error { return absent.listing().differs(entriesOf(absent)) })
+		assert.Must(t, reader.listing().differs(entriesOf(s.members()[:3]...)))
+		within(t, time.Minute, func() error { return absent.listing().differs(entriesOf(absent)) })
 		if absent.Ready() == nil {
 			t.Error("the member that is cut off claims to have all entries")
 		}
 
 		watcher := reader.mirror(t)
 		absent.delete(user(3000))
-		w.cut(nil)
-		w.within(time.Minute, w.checkMembers)
-		w.within(time.Second, w.checkTables)
+		s.Heal()
+		s.Patience = time.Minute
+		s.AwaitAgreement()
+		s.awaitTables(time.Second)
 		assert.Equal(t, "the batches", watcher.sizes(), []int{3000, 999})
 		assert.Equal(t, "the copies", reader.Stats().Copies, copies)
 	})
@@ -146,16 +147,16 @@ func TestEntriesReturnAfterAPartitionWithoutANewCopy(t *testing.T) {
 
 func TestARestartedMemberHasNoneOfItsOldEntries(t *testing.T) {
 	t.Parallel()
-	for _, pause := range []time.Duration{2 * time.Millisecond, time.Minute} {
-		inWorld(t, 3, func(t *testing.T, w *world) {
-			w.members[2].set(t, "old", "")
-			w.within(moment, w.checkTables)
-			watcher := w.members[0].mirror(t)
-			w.members[2].kill()
+	for _, pause := range []time.Duration{0, time.Minute} {
+		atSite(t, 3, func(t *testing.T, s site) {
+			s.member(2).set(t, "old", "")
+			s.awaitTables(moment)
+			watcher := s.member(0).mirror(t)
+			s.Members()[2].Kill()
 			time.Sleep(pause)
-			w.members[2] = w.start(2)
-			w.members[2].set(t, "new", "") // The version is the same as that of the old process.
-			w.within(10*time.Second, w.checkTables)
+			s.Members()[2].Restart()
+			s.member(2).set(t, "new", "") // The version is the same as that of the old process.
+			s.awaitTables(10 * time.Second)
 			var keys []string
 			for _, e := range slices.Concat(watcher.history()...) {
 				keys = append(keys, fmt.Sprint(e.Key, " ", e.Value != nil))
@@ -168,10 +169,10 @@ func TestARestartedMemberHasNoneOfItsOldEntries(t *testing.T) {
 
 func TestEntriesEndWithLeaveAndReturnWithJoin(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 3, func(t *testing.T, w *world) {
-		reader, leaver := w.members[0], w.members[2]
+	atSite(t, 3, func(t *testing.T, s site) {
+		reader, leaver := s.member(0), s.member(2)
 		leaver.set(t, "ada", "phone")
-		w.within(moment, w.checkTables)
+		s.awaitTables(moment)
 		own := leaver.mirror(t)
 		assert.Must(t, leaver.node.Leave(t.Context()))
 		time.Sleep(time.Second)
@@ -181,7 +182,7 @@ func TestEntriesEndWithLeaveAndReturnWithJoin(t *testing.T) {
 		assert.WantError(t, "Set", leaver.Set("grace", nil), selkie.ErrLeft)
 		assert.Must(t, leaver.node.Join(t.Context(), reader.addr.String()))
 		leaver.set(t, "grace", "phone")
-		w.within(5*time.Second, w.checkTables)
+		s.awaitTables(5 * time.Second)
 		assert.Must(t, own.listing().differs(entriesOf(leaver)))
 	})
 }
@@ -240,17 +241,18 @@ func keepSilentMembers(c *selkie.Config) { c.Protocol.LongestPause = time.Minute
 
 func TestAReaderThatKnowsOfAGapIsNotReady(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 3, func(t *testing.T, w *world) {
-		writer, reader := w.members[1], w.members[2]
+	atSite(t, 3, func(t *testing.T, s site) {
+		writer, reader := s.member(1), s.member(2)
 		writer.set(t, "small", "v") // The first broadcast of a member leaves only if it gets answers.
 		time.Sleep(time.Second)
-		assert.Must(t, w.checkTables())
-		w.cut(nodetest.Into(writer.addr.String()))
+		assert.Must(t, s.checkTables())
+		s.CutOneWay(s.Members()[0], s.Members()[1])
+		s.CutOneWay(s.Members()[2], s.Members()[1])
 		writer.set(t, "large", strings.Repeat("v", 2000)) // The notice leaves, but no request arrives.
 		time.Sleep(5 * time.Second)
 		assert.WantError(t, "Ready", reader.Ready(), errNotCopied)
-		w.cut(nil)
-		w.within(repairBound, w.checkTables)
+		s.Heal()
+		s.awaitTables(repairBound)
 	}, keepSilentMembers)
 }
 
@@ -278,13 +280,13 @@ func TestAClusterOfOneIsReady(t *testing.T) {
 
 func TestWaitReadyMeansThatAllEntriesAreThere(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 5, func(t *testing.T, w *world) {
-		for i, m := range w.members {
+	atSite(t, 5, func(t *testing.T, s site) {
+		for i, m := range s.members() {
 			m.logIn(t, 500*i, 500*(i+1))
 		}
-		reader := w.start(5)
+		reader := s.Add().Program()
 		assert.Must(t, reader.WaitReady(t.Context()))
-		assert.Must(t, reader.listing().differs(entriesOf(w.members...)))
+		assert.Must(t, reader.listing().differs(entriesOf(s.members()...)))
 	})
 }
 
@@ -314,10 +316,10 @@ func TestMembersWithoutTheTableAreAskedOnce(t *testing.T) {
 
 func TestALostLastChangeIsFound(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 5, func(t *testing.T, w *world) {
-		writer, reader := w.members[1], w.members[0]
+	atSite(t, 5, func(t *testing.T, s site) {
+		writer, reader := s.member(1), s.member(0)
 		stop := reader.loseBroadcasts()
-		for number := 0; w.checkTables() == nil; number++ { // The table takes its turn with the other receivers.
+		for number := 0; s.checkTables() == nil; number++ { // The table takes its turn with the other receivers.
 			if number == 100 {
 				t.Fatal("no change is lost")
 			}
@@ -325,7 +327,7 @@ func TestALostLastChangeIsFound(t *testing.T) {
 			time.Sleep(moment)
 		}
 		stop()
-		w.within(lostLastChangeBound, w.checkTables)
+		s.awaitTables(lostLastChangeBound)
 	})
 }
 
@@ -337,13 +339,15 @@ func TestLargeValuesAndSmallLimitsOfTheNode(t *testing.T) {
 		"small messages": func(c *selkie.Config) { c.MaxMessage = 20_000 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, 2, func(t *testing.T, w *world) {
-				writer := w.members[0]
+			atSite(t, 2, func(t *testing.T, s site) {
+				writer := s.member(0)
 				writer.logIn(t, 0, 2000)
 				writer.set(t, strings.Repeat("k", maxKey), strings.Repeat("v", maxValue))
 				writer.logIn(t, 2000, 2100)
-				w.within(time.Second, w.checkTables)
-				w.grow(1)
+				s.awaitTables(time.Second)
+				s.Add()
+				s.AwaitAgreement()
+				s.awaitTables(10 * time.Second)
 			}, configure)
 		})
 	}
@@ -351,14 +355,14 @@ func TestLargeValuesAndSmallLimitsOfTheNode(t *testing.T) {
 
 func TestAnEntryThatCannotBeSentIsReported(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 2, func(t *testing.T, w *world) {
-		w.members[0].set(t, "large", strings.Repeat("v", 5000))
+	atSite(t, 2, func(t *testing.T, s site) {
+		s.member(0).set(t, "large", strings.Repeat("v", 5000))
 		time.Sleep(time.Second)
-		if err := w.members[1].Ready(); err == nil || !strings.Contains(err.Error(), "too large") {
+		if err := s.member(1).Ready(); err == nil || !strings.Contains(err.Error(), "too large") {
 			t.Errorf("Ready returned %v", err)
 		}
-		w.members[0].delete("large")
-		w.within(repairBound, w.checkTables)
+		s.member(0).delete("large")
+		s.awaitTables(repairBound)
 	}, func(c *selkie.Config) { c.MaxMessage = 2000 })
 }
 
@@ -423,8 +427,8 @@ func TestAReaderAtItsCeilingSaysSoAndRecovers(t *testing.T) {
 
 func TestMalformedMessagesAreCountedAndDropped(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 2, func(t *testing.T, w *world) {
-		a, b := w.members[0], w.members[1]
+	atSite(t, 2, func(t *testing.T, s site) {
+		a, b := s.member(0), s.member(1)
 		valid := delta{process: 1, through: 1, latest: 1, changes: []record{{key: "ada", value: []byte("phone")}}}.encode()
 		assert.Must(t, a.topic.Broadcast(nil))
 		assert.Must(t, a.topic.Broadcast(valid[:len(valid)-1]))
@@ -434,15 +438,15 @@ func TestMalformedMessagesAreCountedAndDropped(t *testing.T) {
 			t.Errorf("a malformed request got %v", err)
 		}
 		a.set(t, "grace", "phone")
-		w.within(moment, w.checkTables)
+		s.awaitTables(moment)
 		assert.Equal(t, "malformed messages", b.Stats().Malformed, 4)
 	})
 }
 
 func TestASlowWatcherGetsOnlyWhatDiffers(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 1, func(t *testing.T, w *world) {
-		m := w.members[0]
+	atSite(t, 1, func(t *testing.T, s site) {
+		m := s.member(0)
 		m.set(t, "ada", "phone")
 		m.set(t, "grace", "phone")
 		var batches [][]string
@@ -467,10 +471,10 @@ func TestASlowWatcherGetsOnlyWhatDiffers(t *testing.T) {
 // A reader that has missed more deletions than the journal keeps copies everything again.
 func TestANewCopyReportsOnlyWhatHasChanged(t *testing.T) {
 	t.Parallel()
-	inWorld(t, 2, func(t *testing.T, w *world) {
-		writer, reader := w.members[0], w.members[1]
+	atSite(t, 2, func(t *testing.T, s site) {
+		writer, reader := s.member(0), s.member(1)
 		writer.logIn(t, 0, 5000)
-		w.within(time.Second, w.checkTables)
+		s.awaitTables(time.Second)
 		watcher, copies := reader.mirror(t), reader.Stats().Copies
 
 		writer.mu.Lock() // The changes come faster than they are broadcast.
@@ -481,7 +485,7 @@ func TestANewCopyReportsOnlyWhatHasChanged(t *testing.T) {
 		}
 		writer.mu.Unlock()
 		delete(writer.own, user(0))
-		w.within(time.Second, w.checkTables)
+		s.awaitTables(time.Second)
 		assert.Equal(t, "new copies", reader.Stats().Copies-copies, 1)
 		assert.Equal(t, "the batches", watcher.sizes(), []int{5000, 1})
 	})

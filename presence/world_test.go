@@ -34,7 +34,7 @@ type world struct {
 type member struct {
 	*Table
 	addr   netip.AddrPort
-	socket *simnet.Socket
+	socket *simnet.Socket // It is nil at a site.
 	own    map[string]string
 }
 
@@ -96,9 +96,14 @@ func (w *world) cut(rule nodetest.Rule) {
 	})
 }
 
-// within fails the test unless a check passes in time, and returns how long that took.
 func (w *world) within(limit time.Duration, check func() error) time.Duration {
 	w.t.Helper()
+	return within(w.t, limit, check)
+}
+
+// within fails the test unless a check passes in time, and returns how long that took.
+func within(t *testing.T, limit time.Duration, check func() error) time.Duration {
+	t.Helper()
 	began := time.Now()
 	for {
 		synctest.Wait()
@@ -107,7 +112,7 @@ func (w *world) within(limit time.Duration, check func() error) time.Duration {
 			return time.Since(began)
 		}
 		if time.Since(began) >= limit {
-			w.t.Fatalf("after %v: %v", limit, err)
+			t.Fatalf("after %v: %v", limit, err)
 		}
 		time.Sleep(min(limit/10, 250*time.Millisecond))
 	}
@@ -129,11 +134,13 @@ func (w *world) checkMembers() error {
 	return nil
 }
 
+func (w *world) checkTables() error { return checkTables(w.members...) }
+
 // checkTables returns an error unless every table is ready and has exactly the entries of all
 // members.
-func (w *world) checkTables() error {
-	truth := entriesOf(w.members...)
-	for _, m := range w.members {
+func checkTables(members ...*member) error {
+	truth := entriesOf(members...)
+	for _, m := range members {
 		err := errors.Join(m.Ready(), m.listing().differs(truth))
 		if err != nil {
 			return fmt.Errorf("%v: %w", m.addr, err)
