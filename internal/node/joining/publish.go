@@ -57,7 +57,7 @@ func (r *Tracker) Await(ctx context.Context, holds func(status.Status) bool) err
 	return r.env.Await(ctx, func() bool { return holds(r.Published()) })
 }
 
-// Published returns the status as of the latest call of Update. The loop calls it.
+// Published returns the latest status, whose errors may lack their details. The loop calls it.
 func (r *Tracker) Published() status.Status { return *r.board.latest.Load() }
 
 // Outdate makes readers of the status wait for the next call of Update. The loop calls it before it
@@ -66,18 +66,39 @@ func (r *Tracker) Outdate() { r.board.expires.Store(0) }
 
 // Update advances the machine, and publishes and returns the status. The loop calls it.
 func (r *Tracker) Update() status.Status {
+	s := r.publishStatus(r.explain)
+	r.confirm()
+	return s
+}
+
+// updateBriefly is Update for each turn of the loop. An explanation may name every seed, so a
+// status that needs one stays outdated until a reader asks for it.
+func (r *Tracker) updateBriefly() {
+	if s := r.publishStatus(explainBriefly); s.Members.IsComplete() {
+		r.confirm()
+	}
+}
+
+func explainBriefly(status.Reason) string { return "this member does not know its cluster" }
+
+// publishStatus advances the machine, and publishes a status that is not confirmed yet.
+func (r *Tracker) publishStatus(explain explainer) status.Status {
 	r.advance()
-	now := time.Now()
-	obstacle := r.obstacle(now)
-	before, after := r.Published(), r.assess(obstacle)
+	obstacle := r.obstacle(time.Now())
+	before, after := r.Published(), r.assess(obstacle, explain)
 	if after != before {
+		r.Outdate()
 		r.board.latest.Store(new(after))
 	}
 	if after.Services.Extent != before.Services.Extent || after.Services.Reason != before.Services.Reason {
 		r.cfg.ServicesChanged()
 	}
 	r.board.hasObstacle.Store(obstacle != "")
-	lasts := min(maxStatusAge, r.Due().Sub(r.env.Clock()))
-	r.board.expires.Store(now.Add(lasts).UnixNano())
 	return after
+}
+
+// confirm lets readers take the published status without the loop.
+func (r *Tracker) confirm() {
+	lasts := min(maxStatusAge, r.Due().Sub(r.env.Clock()))
+	r.board.expires.Store(time.Now().Add(lasts).UnixNano())
 }

@@ -10,17 +10,20 @@ import (
 
 // This file derives the status of a node from the machine and the other parts. It changes nothing.
 
+// An explainer returns the text for a reason.
+type explainer func(status.Reason) string
+
 var complete = status.Part{Extent: status.Complete}
 
 // assess returns the present status, given the result of [Tracker.obstacle].
-func (r *Tracker) assess(obstacle string) status.Status {
+func (r *Tracker) assess(obstacle string, explain explainer) status.Status {
 	unjoined, doubt := r.unjoinedBy(), r.machine.Doubt()
-	s := status.Status{Unready: r.whyUnready(obstacle, unjoined)}
-	s.Members = r.partOf(doubt)
+	s := status.Status{Unready: whyUnready(obstacle, unjoined, explain)}
+	s.Members = partOf(doubt, explain)
 	s.Services = s.Members
 	if unjoined != status.None {
 		s.Members = r.membersWhileJoining(unjoined, s.Unready)
-		s.Services = r.servicesWhileJoining(s.Members, doubt)
+		s.Services = r.servicesWhileJoining(s.Members, doubt, explain)
 	}
 	s.Maps = r.mapsPart(doubt, s.Members.Why)
 	return s
@@ -61,13 +64,13 @@ func (r *Tracker) isStillReturning() bool {
 }
 
 // whyUnready returns the first condition of readiness that does not hold, or nil.
-func (r *Tracker) whyUnready(obstacle string, unjoined status.Reason) error {
+func whyUnready(obstacle string, unjoined status.Reason, explain explainer) error {
 	const prefix = "selkie: not ready: "
 	switch {
 	case obstacle != "" && unjoined != status.Left:
 		return explanation(prefix + obstacle)
 	case unjoined != status.None:
-		return explanation(prefix + r.explain(unjoined))
+		return explanation(prefix + explain(unjoined))
 	}
 	return nil
 }
@@ -79,11 +82,11 @@ func (r *Tracker) obstacle(now time.Time) string {
 }
 
 // partOf returns the members of a node that has joined or started a cluster.
-func (r *Tracker) partOf(doubt status.Reason) status.Part {
+func partOf(doubt status.Reason, explain explainer) status.Part {
 	if doubt == status.None {
 		return complete
 	}
-	return status.Part{Extent: extentOf(doubt), Reason: doubt, Why: explanation(r.explain(doubt))}
+	return status.Part{Extent: extentOf(doubt), Reason: doubt, Why: explanation(explain(doubt))}
 }
 
 func extentOf(doubt status.Reason) status.Extent {
@@ -108,11 +111,11 @@ func (r *Tracker) membersWhileJoining(unjoined status.Reason, why error) status.
 }
 
 // servicesWhileJoining returns the services of a node that has not joined, or has left.
-func (r *Tracker) servicesWhileJoining(members status.Part, doubt status.Reason) status.Part {
+func (r *Tracker) servicesWhileJoining(members status.Part, doubt status.Reason, explain explainer) status.Part {
 	services := members
 	switch {
 	case members.Reason == status.Left && r.machine.Standing().Stage == Joined:
-		services = r.partOf(doubt)
+		services = partOf(doubt, explain)
 		if !services.IsComplete() {
 			services.Extent = status.Partial // Nobody calls a node that has left.
 		}

@@ -190,7 +190,7 @@ const firstWaitEnds = loop.ClockStart + swim.Instant(seedset.Timeout)
 // Run updates the status, and advances the wait for restarting members. The loop calls it in
 // each iteration.
 func (r *Tracker) Run() {
-	r.Update()
+	r.updateBriefly()
 	r.restarts.run(r.isDecided)
 	r.succeed()
 }
