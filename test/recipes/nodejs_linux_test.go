@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -130,10 +131,14 @@ func shutDownWorkers(t *testing.T, all crew) {
 	for _, w := range all {
 		// An instance that had only expired would still be listed. The command fails, because no
 		// endpoint is usable.
-		listed, _ := w.try("selkie", "services", "--all")
-		if !strings.Contains(listed, "not renewed") || regexp.MustCompile(`web +`+w.addr()).MatchString(listed) {
-			t.Errorf("%s should list the killed instance, and not its own:\n%s", w.name, listed)
-		}
+		// The killed instance first no longer listens, and then expires.
+		agenttest.Eventually(t, instanceTTL, func() error {
+			listed, _ := w.try("selkie", "services", "--all")
+			if !strings.Contains(listed, "not renewed") || regexp.MustCompile(`web +`+w.addr()).MatchString(listed) {
+				return fmt.Errorf("%s should list the killed instance, and not its own:\n%s", w.name, listed)
+			}
+			return nil
+		})
 	}
 }
 
