@@ -70,6 +70,7 @@ func (r *tour) talk(to *Agent) {
 	payload := []byte("hello")
 	r.call("POST /api/v1/tags", "", Object{"set": Object{"zone": "b"}, "unset": []string{"draining"}})
 	r.call("POST /api/v1/maps/{map}", "", Object{"key": "k", "value": payload})
+	r.call("PUT /api/v1/maps/{map}", "?key=plain&sync=true", Object{"any": "bytes"})
 	r.call("POST /api/v1/maps/{map}/batch", "", Object{"entries": []Object{{"key": "k", "value": payload}}, "sync": true})
 	r.call("POST /api/v1/sync", "", Object{"timeout_seconds": 30})
 	r.call("POST /api/v1/ping", "", Object{"to": to.Addr, "timeout_seconds": 30})
@@ -113,6 +114,7 @@ func (r *tour) lead() {
 	r.call("POST /api/v1/leader/found", "", Object{"voters": []string{r.agent.Name}})
 	r.call("GET /api/v1/leader", "", nil) // while the group is new
 	r.call("POST /api/v1/leases/{name...}", "", Object{"holder": "tour", "wait": true, "timeout_seconds": 60})
+	r.call("POST /api/v1/leases", "", Object{"claims": []Object{{"lease": "job", "holder": "tour"}, {"lease": "no name", "holder": "tour"}}})
 	r.call("GET /api/v1/leader", "", nil)
 	r.call("GET /api/v1/leases", "", nil)
 	r.call("GET /api/v1/leases/{name...}", "?watch=true", nil)
