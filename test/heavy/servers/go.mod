@@ -1,4 +1,3 @@
-// This module only pins the servers of other projects that the benchmarks run. ".ci/peers" builds them.
 module github.com/selkie-go/selkie/test/heavy/servers
 
 go 1.27.0
