@@ -168,10 +168,12 @@ func (f *Farm) cut(ours, theirs []*Machine, applies func(from, to netip.AddrPort
 	has := func(group []*Machine, at netip.AddrPort) bool {
 		return slices.ContainsFunc(group, func(m *Machine) bool { return m.Web.LocalAddr().Addr() == at.Addr() })
 	}
-	nodetest.Cut(f.Network, simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool {
+	isCut := func(from, to netip.AddrPort) bool {
 		crosses := (has(ours, from) && has(theirs, to)) || (has(ours, to) && has(theirs, from))
 		return crosses && applies(from, to)
-	})
+	}
+	// The nodetest of a release may know another network, so its Cut cannot be used.
+	f.Network.Change(func(c *simnet.Conditions) { c.Cut = simnet.Cutting(simnet.UDP|simnet.TCP, isCut) })
 }
 
 // A Call makes one call. The key is different each time, and the function may ignore it.
