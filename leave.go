@@ -25,7 +25,19 @@ import (
 // LeaveTimeout in all. So the node leaves even if the context has ended before the call. Values of
 // a map in [Config.Merge] are confirmed only by a member that also has that map's merge function.
 // Leaving again does nothing, and reports the same handover.
+//
+// Before all that, Leave lets packages such as keyed hand over, see [Component.BeforeLeave].
 func (n *Node) Leave(ctx context.Context) error {
+	if n.isClosed() || !n.Self().State.Active() {
+		return n.leave(ctx)
+	}
+	if err := n.components.handOver(ctx); err != nil {
+		return errors.Join(err, n.leave(ctx))
+	}
+	return n.leave(ctx)
+}
+
+func (n *Node) leave(ctx context.Context) error {
 	var d *identity.Departure
 	var isFirst bool
 	var most time.Duration

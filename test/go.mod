@@ -28,6 +28,7 @@ replace github.com/selkie-go/selkie/memberlist => ../memberlist
 replace github.com/selkie-go/selkie/leader => ../leader
 
 require (
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/miekg/dns v1.1.76

@@ -143,6 +143,16 @@ func (s *Store) Drain(reason string) error { return s.announce(func(t *ownTags) 
 // Resume ends a drain, if there is one.
 func (s *Store) Resume() error { return s.announce((*ownTags).resume) }
 
+// SetMark sets the tag of a component, or removes it if the value is empty.
+func (s *Store) SetMark(key, value string) error {
+	return s.announce(func(t *ownTags) {
+		if t.marks == nil {
+			t.marks = make(map[string]string)
+		}
+		t.marks[key] = value
+	})
+}
+
 // NoteUseOfOwners announces that the program asks for the owners of keys.
 func (s *Store) NoteUseOfOwners() error {
 	return s.announce(func(t *ownTags) { t.usesOwners = true })

@@ -26,6 +26,7 @@ func parseWeight(value string) (weight int, ok bool) {
 type ownTags struct {
 	program map[string]string // The program's tags may include services and a drain that were set by hand.
 	offers  map[string]string // offers is nil until the first offer.
+	marks   map[string]string // The node's components have set these tags.
 
 	isDrained, wasDrained bool
 	reason                string // reason belongs to the latest drain, even after it has ended.
@@ -39,6 +40,7 @@ func (t ownTags) clone() ownTags {
 	maps.Copy(program, t.program)
 	t.program = program
 	t.offers = maps.Clone(t.offers)
+	t.marks = maps.Clone(t.marks)
 	return t
 }
 
@@ -137,6 +139,12 @@ func (t ownTags) published() map[string]string {
 	all := make(map[string]string, len(t.program)+len(t.offers))
 	maps.Copy(all, t.program)
 	maps.Copy(all, t.offers)
+	for key, value := range t.marks { // A copy among the program's tags must not outlast its mark.
+		delete(all, key)
+		if value != "" {
+			all[key] = value
+		}
+	}
 	if t.usesOwners {
 		all[servicetag.UsesOwners] = ""
 	}

@@ -1,0 +1,192 @@
+package keyed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/keyed/internal/plan"
+	"github.com/selkie-go/selkie/keyed/internal/wire"
+)
+
+// A host is a member that holds parts of a table. It connects the parts with the network, the
+// acceptor and the coordinator.
+type host struct {
+	*member
+	caller   *caller
+	parts    [plan.Parts]part
+	links    links
+	acceptor acceptor
+
+	bytes       atomic.Int64 // The copies of all parts need this much memory.
+	isOutvoted  atomic.Bool  // The member list shows that this side has no majority.
+	isLeaving   atomic.Bool
+	orphansCame chan struct{}
+}
+
+func newHost(m *member, c *caller) *host {
+	h := &host{member: m, caller: c, orphansCame: make(chan struct{}, 1)}
+	h.links.init(h, m.node.Topic(m.name+"/copies"))
+	h.acceptor.init(h)
+	for i := range h.parts {
+		h.parts[i].init(h, i)
+	}
+	return h
+}
+
+// maxReceivers limits the goroutines that take calls. They run no function of the program.
+const maxReceivers = 4
+
+func (h *host) start() error {
+	polls := h.node.Topic(h.name + "/polls")
+	if err := h.announce(); err != nil {
+		return err
+	}
+	h.readMarks()
+	h.component.BeforeLeave(h.handOver)
+	for range min(runtime.GOMAXPROCS(0), maxReceivers) {
+		go h.receiveCalls()
+	}
+	go h.receiveBatches()
+	go h.acceptor.receive(polls)
+	go newCoordinator(h, polls).run()
+	go h.offerOrphans()
+	go h.keepUp()
+	return nil
+}
+
+func (h *host) announce() error {
+	return h.component.SetMark(mark{process: h.self, isLeaving: h.isLeaving.Load(), shape: h.shape}.String())
+}
+
+func (h *host) receiveCalls() {
+	for m := range h.calls.Receive(h.ctx) {
+		request, err := readCall(m.Payload)
+		switch {
+		case err != nil:
+			_ = m.Refuse(err.Error()) // The caller may be gone.
+		case request.op == opPlan:
+			_ = m.Respond(h.planFor(request.payload)) // So may this one.
+		default:
+			h.parts[request.part].submit(pendingCall{call: request, replier: replier{message: m}})
+		}
+	}
+}
+
+// planFor answers a client that has a version of the plan.
+func (h *host) planFor(version []byte) []byte {
+	r := wire.NewReader(version)
+	current := h.current.Load()
+	if current.VersionOrZero() == plan.ReadVersion(&r) {
+		current = nil
+	}
+	return reply(statusDone, current.Append(nil))
+}
+
+// serveLocally returns the reply to a call of this member, or nil if the context ends first.
+func (h *host) serveLocally(ctx context.Context, request *call) []byte {
+	answered := make(chan []byte, 1)
+	deadline, _ := ctx.Deadline()
+	h.parts[request.part].submit(pendingCall{call: *request, replier: replier{local: answered, deadline: deadline}})
+	select {
+	case answer := <-answered:
+		return answer
+	case <-ctx.Done():
+	case <-h.ctx.Done():
+	}
+	return nil
+}
+
+// mayServe reports whether no other host can have begun this one's parts anew (rule T8).
+func (h *host) mayServe(now time.Time) bool {
+	return h.mode != strict || h.acceptor.confirmedAge(now) < hostLease
+}
+
+func (h *host) isFull() bool { return h.bytes.Load() >= h.maxBytes }
+
+func (h *host) isOverfull() bool { return h.bytes.Load() > h.maxBytes+h.maxBytes/16 }
+
+// lingerTime is how long a host that has handed over goes on sending callers elsewhere.
+const lingerTime = 50 * time.Millisecond
+
+// handOver returns when other hosts have all copies of this one.
+func (h *host) handOver(ctx context.Context) error {
+	h.isLeaving.Store(true)
+	if err := h.announce(); err != nil {
+		return fmt.Errorf("%s cannot announce its handover: %w", h.name, err)
+	}
+	for {
+		changed := h.routesChanged.next()
+		held := h.survey()
+		switch {
+		case held.copies == 0:
+			sleep(ctx, lingerTime, nil)
+			return nil
+		case !h.hasHeir():
+			return h.whyStranded(held, errors.New("no other host stays"))
+		case h.isOutvoted.Load():
+			return h.whyStranded(held, ErrNoMajority)
+		case !sleep(ctx, longestPause, changed):
+			return h.whyStranded(held, context.Cause(ctx))
+		}
+	}
+}
+
+// hasHeir reports whether another host runs and is not leaving.
+func (h *host) hasHeir() bool {
+	for process, other := range h.marked.Load().ours {
+		if process != h.self && isRunning(other.Member) && !other.isLeaving {
+			return true
+		}
+	}
+	return false
+}
+
+// whyStranded returns the error of a handover that has not ended. A cache may lose its keys.
+func (h *host) whyStranded(held survey, cause error) error {
+	if held.entries == 0 || h.mode == evicting {
+		return nil
+	}
+	return fmt.Errorf("%s still has %d keys here: %w", h.name, held.entries, cause)
+}
+
+// followReturn takes parts again once a node that has left has joined anew.
+func (h *host) followReturn(hadLeft bool) (hasLeft bool) {
+	hasLeft = h.node.Self().State == selkie.Left
+	if hadLeft && !hasLeft {
+		h.isLeaving.Store(false)
+		return h.announce() != nil // After a failure, the next call tries again.
+	}
+	return hasLeft
+}
+
+// apply makes all parts follow a plan that has been committed. before may be nil.
+func (h *host) apply(before, committed *plan.Plan, quietUntil time.Time) {
+	former, _ := before.Host(h.self)
+	present, _ := committed.Host(h.self)
+	turn := turn{doubt: committed.Doubt, quietUntil: quietUntil, wasAway: former.Admission != present.Admission}
+	for i := range h.parts {
+		h.parts[i].follow(&committed.Places[i], turn)
+	}
+	h.current.Store(committed)
+	h.isOutvoted.Store(h.isInMinority())
+	h.links.keepOnly(func(to plan.Process) bool {
+		return slices.ContainsFunc(committed.Hosts, func(other plan.Host) bool { return other.Process == to })
+	})
+	h.routesChanged.notify()
+	if turn.wasAway {
+		signal(h.orphansCame)
+	}
+}
+
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,169 @@
+// Package plan says which hosts have each part of a table, and derives the next plan from what a
+// coordinator has found out. It has no clock and sends nothing. docs/internals/tables.md has the
+// rules.
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/selkie-go/selkie"
+)
+
+// Parts is the number of parts into which the keys of a table are divided.
+const Parts = 1024
+
+// A Process names one opening of a table by one process. An earlier one has a lower number, as far
+// as the clocks agree.
+type Process uint64
+
+// A Term names the time for which one host serves a part. Terms are random, so that those of two
+// sides of a partition differ.
+type Term uint64
+
+// A Ballot is the claim of one coordinator. Hosts follow the highest that they have seen.
+type Ballot struct {
+	Round uint64
+	By    Process
+}
+
+// Compare orders two ballots.
+func (b Ballot) Compare(other Ballot) int {
+	return cmp.Or(cmp.Compare(b.Round, other.Round), cmp.Compare(b.By, other.By))
+}
+
+// A Version names one plan. The zero value stands for none.
+type Version struct {
+	Ballot Ballot
+	Number uint64
+}
+
+// Compare orders the versions of two plans with the same origin.
+func (v Version) Compare(other Version) int {
+	return cmp.Or(v.Ballot.Compare(other.Ballot), cmp.Compare(v.Number, other.Number))
+}
+
+// A Plan has the hosts of a table, and a place for each part. It never changes once it is proposed.
+type Plan struct {
+	Version Version
+	// Origin is the coordinator that has founded the table.
+	Origin Process
+	// IsEstablished says that an earlier plan of this origin was committed.
+	IsEstablished bool
+	// Doubt changes whenever any part may have lost changes without losing its copies (rule T9).
+	Doubt Term
+
+	Hosts  []Host // They are sorted by process.
+	Places [Parts]Place
+}
+
+// A Seat says in which majorities a host counts (rule T3).
+type Seat uint8
+
+// A plan that adds or retires hosts needs a majority both with and without that change.
+const (
+	Seated Seat = iota
+	Joining
+	Retiring
+)
+
+// A Host is a process that counts towards the majority of a table.
+type Host struct {
+	Process Process
+	ID      selkie.ID // The process had this identity when it was last admitted.
+	Seat    Seat
+	// Admission is zero if the host is excluded. Otherwise the host has accepted every plan since the
+	// one that has set it.
+	Admission Term
+}
+
+// IsLive reports whether the host takes part in the plan.
+func (h Host) IsLive() bool { return h.Admission != 0 }
+
+// A Start says where the server of a term finds its copy.
+type Start uint8
+
+// The starts of a term.
+const (
+	Continued Start = iota // The server has had a whole copy.
+	Empty                  // The table is new.
+	AfterLoss              // No copy was left, so keys may be missing.
+)
+
+// A Place says which hosts have a part.
+type Place struct {
+	Term  Term
+	Start Start
+	// Holders have every answered change. The first serves the part. If none is live, the part waits.
+	Holders []Process
+	// Wanted are the hosts that should hold the part, with its future server first.
+	Wanted []Process
+	// Lost is set with AfterLoss, if hosts that may still return have had the part.
+	Lost Loss
+}
+
+// A Loss names the copies that were out of reach when a part began anew.
+type Loss struct {
+	Term    Term
+	Holders []Process
+}
+
+// Server returns the host that serves the part, or waits to do so.
+func (p *Place) Server() Process { return p.Holders[0] }
+
+// Has reports whether a host holds the part, or should.
+func (p *Place) Has(host Process) bool {
+	return slices.Contains(p.Holders, host) || slices.Contains(p.Wanted, host)
+}
+
+// Host returns a host of the plan, which may be nil.
+func (p *Plan) Host(process Process) (_ Host, isListed bool) {
+	if p == nil {
+		return Host{}, false
+	}
+	i, isListed := slices.BinarySearchFunc(p.Hosts, process, func(h Host, process Process) int { return cmp.Compare(h.Process, process) })
+	if !isListed {
+		return Host{}, false
+	}
+	return p.Hosts[i], true
+}
+
+// IsLive reports whether a host takes part in the plan, which may be nil.
+func (p *Plan) IsLive(process Process) bool {
+	h, _ := p.Host(process)
+	return h.IsLive()
+}
+
+// VersionOrZero returns the version of a plan that may be nil.
+func (p *Plan) VersionOrZero() Version {
+	if p == nil {
+		return Version{}
+	}
+	return p.Version
+}
+
+// SharesLiveHostWith reports whether some host takes part in both plans.
+func (p *Plan) SharesLiveHostWith(other *Plan) bool {
+	return slices.ContainsFunc(p.Hosts, func(h Host) bool { return h.IsLive() && other.IsLive(h.Process) })
+}
+
+// HasMajority reports whether more than half of the hosts are present, or exactly half with the
+// oldest host among them. Hosts for which isGone is true do not count. Unless the plan is known to
+// be committed, the same must hold for the hosts of its predecessor.
+func (p *Plan) HasMajority(isCommitted bool, isPresent, isGone func(Host) bool) bool {
+	holdsWithout := func(skipped Seat) bool {
+		counted, present, hasOldest := 0, 0, false
+		for _, h := range p.Hosts {
+			if h.Seat == skipped || isGone(h) {
+				continue
+			}
+			if isPresent(h) {
+				present++
+				hasOldest = hasOldest || counted == 0
+			}
+			counted++
+		}
+		return 2*present > counted || (2*present == counted && (hasOldest || counted == 0))
+	}
+	return holdsWithout(Retiring) && (isCommitted || holdsWithout(Joining))
+}

@@ -1,0 +1,161 @@
+package keyed
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/skew"
+	"github.com/selkie-go/selkie/keyed/internal/plan"
+)
+
+// This file finds the hosts of a table among the members of the cluster.
+
+// A member is what hosts and clients of a table have in common.
+type member struct {
+	*rules
+	node      *selkie.Node
+	component *selkie.Component
+	name      string
+	self      plan.Process
+	now       func() time.Time
+	ctx       context.Context //nolint:containedctx // It ends when the node is closed.
+	calls     *selkie.Topic
+
+	marked        atomic.Pointer[marks]
+	hostsChanged  notifier
+	current       atomic.Pointer[plan.Plan] // It is the latest committed plan that the member knows, or nil.
+	routesChanged notifier                  // It covers the hosts and the plan.
+}
+
+func join(node *selkie.Node, name string, r *rules) (*member, error) {
+	component, err := node.NewComponent(name)
+	if err != nil {
+		return nil, err
+	}
+	const randomBits = 20
+	now := skew.ClockOf(node)
+	self := plan.Process(now().UnixMilli())<<randomBits | plan.Process(rand.Uint32N(1<<randomBits)) //nolint:gosec // It is no secret.
+	ctx, cancel := context.WithCancel(context.Background())
+	m := &member{rules: r, node: node, component: component, name: name, self: self, now: now, ctx: ctx, calls: node.Topic(name + "/calls")}
+	m.readMarks()
+	go func() {
+		defer cancel()
+		for e := range node.Watch(ctx) {
+			if e.Kind == selkie.EventSnapshot || e.Member.Mark(name) != "" || m.concerns(e.Member) {
+				m.readMarks()
+			}
+		}
+	}()
+	return m, nil
+}
+
+// A mark is what a host announces.
+type mark struct {
+	process   plan.Process
+	isLeaving bool
+	shape     string
+}
+
+func (m mark) String() string { return fmt.Sprintf("%d %t %s", m.process, m.isLeaving, m.shape) }
+
+func parseMark(text string) (_ mark, isValid bool) {
+	fields := strings.SplitN(text, " ", 3)
+	if len(fields) < 3 {
+		return mark{}, false
+	}
+	process, err := strconv.ParseUint(fields[0], 10, 64)
+	return mark{process: plan.Process(process), isLeaving: fields[1] == "true", shape: fields[2]}, err == nil
+}
+
+// A markedMember is a member that has opened the table as a host, in any state.
+type markedMember struct {
+	selkie.Member
+	mark
+}
+
+// isRunning reports whether the member is neither down, nor gone, nor has left.
+func isRunning(m selkie.Member) bool { return m.State.Active() && !m.Gone() }
+
+// marks are the marked members at one moment.
+type marks struct {
+	ours   map[plan.Process]markedMember // These have our shape.
+	others []markedMember
+}
+
+func (m *member) readMarks() {
+	all := &marks{ours: make(map[plan.Process]markedMember)}
+	for listed := range m.node.Members() {
+		announced, isHost := parseMark(listed.Mark(m.name))
+		earlier, hasMoved := all.ours[announced.process]
+		switch {
+		case !isHost || (hasMoved && earlier.ID.Generation() > listed.ID.Generation()):
+		case announced.shape == m.shape:
+			all.ours[announced.process] = markedMember{listed, announced}
+		default:
+			all.others = append(all.others, markedMember{listed, announced})
+		}
+	}
+	m.marked.Store(all)
+	m.hostsChanged.notify()
+	m.routesChanged.notify()
+}
+
+// concerns reports whether a member without a mark is at the address of a host.
+func (m *member) concerns(changed selkie.Member) bool {
+	all := m.marked.Load()
+	for _, host := range all.ours {
+		if host.Addr() == changed.Addr() {
+			return true
+		}
+	}
+	return len(all.others) > 0
+}
+
+// locate returns the identity of a host, unless it is known not to run.
+func (m *member) locate(process plan.Process) (_ selkie.ID, isThere bool) {
+	host, isListed := m.marked.Load().ours[process]
+	return host.ID, isListed && isRunning(host.Member)
+}
+
+// isGone reports whether a host's process has provably ended, has left, or was removed.
+func (m *member) isGone(h plan.Host) bool {
+	if host, isListed := m.marked.Load().ours[h.Process]; isListed {
+		return host.ID.Generation() >= h.ID.Generation() && (host.State == selkie.Left || host.Gone())
+	}
+	successor, isListed := m.node.Member(h.ID.Addr().AddrPort())
+	if !isListed || successor.ID.Generation() < h.ID.Generation() {
+		return false
+	}
+	announced, isHost := parseMark(successor.Mark(m.name))
+	return successor.State == selkie.Left || successor.Gone() || (isHost && announced.process != h.Process)
+}
+
+// isInMinority reports whether the member list shows that this side of a partition may not serve.
+func (m *member) isInMinority() bool {
+	current := m.current.Load()
+	if m.mode != strict || current == nil {
+		return false
+	}
+	isPresent := func(h plan.Host) bool {
+		listed, isListed := m.node.Member(h.ID.Addr().AddrPort())
+		_, hasMoved := m.locate(h.Process)
+		return hasMoved || (isListed && listed.State.Active())
+	}
+	return !current.HasMajority(true, isPresent, m.isGone)
+}
+
+// otherShape describes the running hosts that have opened the table differently, or returns "".
+func (m *member) otherShape() string {
+	for _, host := range m.marked.Load().others {
+		if isRunning(host.Member) {
+			return fmt.Sprintf("%v has %q, and this member %q", host.Addr(), strings.TrimSpace(host.shape), strings.TrimSpace(m.shape))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,122 @@
+package keyed
+
+import (
+	"fmt"
+	"hash/crc32"
+	"strings"
+	"time"
+)
+
+// An Op is a named function that runs on the owner of a key. V is the type of the table's values.
+// Hosts list it in [Config.Ops], and callers pass it to [Table.Do].
+type Op[V, Request, Answer any] struct {
+	// Name has 1 to 64 bytes, and does not begin with a dot. Give the operation a new name when its
+	// meaning changes.
+	Name string
+
+	// Pure says that Func has no effect but on its entry and its answer. The call is then repeated if
+	// the owner dies before the change is safe. Otherwise it fails with [ErrNotApplied] in that case.
+	// Either way, it changes the entry at most once.
+	Pure bool
+
+	// Func reads and changes the entry. If it fails or panics, nothing changes. While it runs, the
+	// calls for a thousandth of the keys wait, so it should be quick, and must not call the table.
+	Func func(e *Entry[V], request Request) (Answer, error)
+}
+
+// An Operation is an [Op] with any types of request and answer.
+type Operation[V any] interface {
+	untyped() (*operation, error)
+	isFor(V)
+}
+
+func (Op[V, Request, Answer]) isFor(V) {}
+
+func checkOpName(name string) error {
+	const longest = 64
+	if name == "" || len(name) > longest || strings.HasPrefix(name, ".") {
+		return fmt.Errorf("the name of an operation has 1 to %d bytes, and does not begin with a dot: %.80q", longest, name)
+	}
+	return nil
+}
+
+// signature tells apart two operations with the same name and other types.
+func (Op[V, Request, Answer]) signature() uint32 {
+	return crc32.ChecksumIEEE([]byte(typeName[Request]() + " " + typeName[Answer]()))
+}
+
+func (op Op[V, Request, Answer]) untyped() (*operation, error) {
+	if err := checkOpName(op.Name); err != nil {
+		return nil, fmt.Errorf("keyed: %w", err)
+	}
+	if op.Func == nil {
+		return nil, fmt.Errorf("keyed: the operation %q has no function", op.Name)
+	}
+	return &operation{name: op.Name, signature: op.signature(), run: op.run}, nil
+}
+
+func (op Op[V, Request, Answer]) run(s *slot, payload []byte) ([]byte, error) {
+	request, err := decode[Request](payload)
+	if err != nil {
+		return nil, fmt.Errorf("the request cannot be read: %w", err)
+	}
+	e := Entry[V]{slot: s}
+	if s.lookup == found {
+		e.value, err = decode[V](s.value)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the stored value cannot be read: %w", err)
+	}
+	answer, err := op.Func(&e, request)
+	if err != nil {
+		return nil, err
+	}
+	if e.isSet {
+		value, err := encode(e.value)
+		if err != nil {
+			return nil, err
+		}
+		s.set(value)
+	}
+	return encode(answer)
+}
+
+// An Entry is one key, as the function of an operation sees it. Its changes take effect when that
+// returns without an error. It must not be used afterwards.
+type Entry[V any] struct {
+	slot  *slot
+	value V
+	isSet bool
+}
+
+// Key returns the key.
+func (e *Entry[V]) Key() string { return e.slot.key }
+
+// Get returns the value, and whether the key exists. Changing the value has no effect until it is
+// passed to Set.
+func (e *Entry[V]) Get() (value V, exists bool) { return e.value, e.isSet || e.slot.lookup == found }
+
+// MayBeLost reports whether the key is missing from a part that has lost its copies, so that it may
+// have existed. That ends with Set or Delete.
+func (e *Entry[V]) MayBeLost() bool { return !e.isSet && e.slot.lookup == mayBeLost }
+
+// Set gives the key a value. An existing key keeps its time to live.
+func (e *Entry[V]) Set(value V) {
+	e.value = value
+	e.isSet = true
+}
+
+// SetTTL makes the key expire after a time from now, or never if that is zero. It has no effect on
+// a key that does not exist when the function returns.
+func (e *Entry[V]) SetTTL(ttl time.Duration) { e.slot.setTTL(ttl) }
+
+// TTL returns the time until the key expires, or zero if it does not.
+func (e *Entry[V]) TTL() time.Duration { return e.slot.ttl() }
+
+// Delete removes the key.
+func (e *Entry[V]) Delete() {
+	var zero V
+	e.value = zero
+	e.isSet = false
+	e.slot.delete()
+}

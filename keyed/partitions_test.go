@@ -1,0 +1,288 @@
+package keyed_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/skew"
+	"github.com/selkie-go/selkie/keyed"
+	"github.com/selkie-go/selkie/selkietest"
+)
+
+// This file tests which side of a partition serves, and what is said when copies are lost.
+
+func wantNoMajority(t *testing.T, m *member) {
+	t.Helper()
+	for i := range 20 {
+		err := m.Program().Set(t.Context(), keyOf(i), -1, 0)
+		assert.WantError(t, "Set at "+m.Name(), err, keyed.ErrNoMajority)
+		assert.WantError(t, "Set at "+m.Name(), err, keyed.ErrNotApplied)
+		_, _, err = m.Program().Get(t.Context(), keyOf(i))
+		assert.WantError(t, "Get at "+m.Name(), err, keyed.ErrNoMajority)
+	}
+}
+
+// awaitWhole waits until a member finds all keys of fill.
+func awaitWhole(t *testing.T, c *cluster, m *member, keys int) {
+	t.Helper()
+	awaitRest(c)
+	c.Await("the gaps to close", func() bool { return total(c.Running()).Gaps == 0 })
+	wantFilled(t, m, keys)
+}
+
+func TestOnlyTheMajorityServes(t *testing.T) {
+	for alone := range long.Pick(1, 3) {
+		run(t, 3, func(t *testing.T, c *cluster) {
+			minority, majority := c.Members()[alone], c.Members()[(alone+1)%3]
+			fill(t, majority, 300)
+			c.Partition(minority)
+			c.AwaitAgreement()
+			wantNoMajority(t, minority)
+			awaitProblem(c, "no majority")
+			wantFilled(t, majority, 300)
+			fill(t, majority, 600)
+			c.Heal()
+			awaitWhole(t, c, minority, 600)
+		})
+	}
+}
+
+func TestOneHalfServesInATie(t *testing.T) {
+	run(t, 1, func(t *testing.T, c *cluster) {
+		older, younger := c.Members()[0], c.Add()
+		awaitRest(c)
+		fill(t, younger, 300)
+		c.Partition(younger)
+		c.AwaitAgreement()
+		wantNoMajority(t, younger)
+		wantFilled(t, older, 300)
+		c.Heal()
+		awaitWhole(t, c, younger, 300)
+	})
+}
+
+func TestRemovingADeadHostLetsTheOtherServe(t *testing.T) {
+	run(t, 1, func(t *testing.T, c *cluster) {
+		older, younger := c.Members()[0], c.Add()
+		awaitRest(c)
+		fill(t, younger, 300)
+		older.CutPower()
+		c.AwaitAgreement()
+		wantNoMajority(t, younger)
+		assert.Must(t, younger.Node().Remove(older.Node().Self().ID))
+		awaitRest(c)
+		wantFilled(t, younger, 300)
+	})
+}
+
+func TestPartsBehindAPartitionAreLostUntilItHeals(t *testing.T) {
+	long.Only(t)
+	run(t, 5, func(t *testing.T, c *cluster) {
+		m := c.Members()
+		fill(t, m[4], 1000)
+		c.Partition(m[0], m[1])
+		time.Sleep(time.Minute)
+		during := takeCensus(t, m[4], 1000)
+		if during.lost == 0 || during.lost+during.right != 1000 {
+			t.Fatalf("the majority finds %+v", during)
+		}
+		awaitProblem(c, "may lack keys")
+
+		// What the majority does to lost keys meanwhile outlasts their return.
+		var changed []int
+		for i := 0; len(changed) < 2; i++ {
+			if _, _, err := m[4].Program().Get(t.Context(), keyOf(i)); errors.Is(err, keyed.ErrLost) {
+				changed = append(changed, i)
+			}
+		}
+		assert.Must(t, m[4].Program().Delete(t.Context(), keyOf(changed[0])))
+		assert.Must(t, m[4].Program().Set(t.Context(), keyOf(changed[1]), -1, 0))
+		wantAbsent(t, m[4], keyOf(changed[0]))
+
+		c.Heal()
+		awaitRest(c)
+		c.Await("the gaps to close", func() bool { return total(m).Gaps == 0 })
+		assert.Equal(t, "the keys", takeCensus(t, m[0], 1000), census{right: 998, absent: 1, other: 1})
+		wantValue(t, m[0], keyOf(changed[1]), -1)
+	})
+}
+
+func TestLostKeysAreNeverCalledAbsent(t *testing.T) {
+	isLost := keyed.Op[int, bool, bool]{Name: "is lost", Func: func(e *keyed.Entry[int], _ bool) (bool, error) { return e.MayBeLost(), nil }}
+	run(t, 5, func(t *testing.T, c *cluster) {
+		m := c.Members()
+		fill(t, m[4], 1000)
+		m[0].Kill()
+		m[1].Kill()
+		found := takeCensus(t, m[4], 1000)
+		if found.lost == 0 || found.lost > 200 || found.lost+found.right != 1000 {
+			t.Fatalf("the others find %+v", found)
+		}
+		seenAsLost := 0
+		for i := range 1000 {
+			if yes, _ := m[4].Program().Do(t.Context(), isLost, keyOf(i), false); yes {
+				seenAsLost++
+			}
+		}
+		assert.Equal(t, "the keys that a function sees as lost", seenAsLost, found.lost)
+
+		listed, last := 0, error(nil)
+		for _, last = range m[4].Program().Keys(t.Context(), "") {
+			listed++
+		}
+		assert.Equal(t, "the listed keys", listed-1, found.right)
+		assert.WantError(t, "the end of the list", last, keyed.ErrLost)
+
+		// The gap moves with its part.
+		m[2].Stop()
+		m[3].Stop()
+		assert.Equal(t, "the keys after a handover", takeCensus(t, m[4], 1000), found)
+		fill(t, m[4], 1000)
+		wantFilled(t, m[4], 1000)
+	}, withOps(isLost))
+}
+
+func TestGapEndsAfterADay(t *testing.T) {
+	var leap atomic.Int64
+	start := func(ctx context.Context, cfg selkie.Config) (p program, err error) {
+		if p.node, err = selkie.Start(ctx, cfg); err != nil {
+			return p, err
+		}
+		clock := func() time.Time { return time.Now().Add(time.Duration(leap.Load())) }
+		skew.With(p.node, clock, func() { p.Table, err = keyed.Open(p.node, "counters", keyed.Config[int]{}) })
+		return p, err
+	}
+	selkietest.Run(t, 3, start, func(t *testing.T, c *cluster) {
+		m := c.Members()
+		awaitRest(c)
+		fill(t, m[2], 100)
+		m[0].Kill()
+		m[1].Kill()
+		found := takeCensus(t, m[2], 100)
+		leap.Store(int64(23 * time.Hour))
+		assert.Equal(t, "the keys after 23 hours", takeCensus(t, m[2], 100), found)
+		leap.Store(int64(25 * time.Hour))
+		assert.Equal(t, "the keys", takeCensus(t, m[2], 100), census{right: found.right, absent: found.lost})
+		assert.Equal(t, "the gaps", m[2].Program().Stats().Gaps, 0)
+	})
+}
+
+func TestRestartWithoutSeedsDeniesNoKey(t *testing.T) {
+	firstHasNoSeeds := func(node *selkie.Config, _ *keyed.Config[int]) {
+		if node.Name == "m1" {
+			node.Seeds = nil
+			node.DataDir = ""
+		}
+	}
+	run(t, 3, func(t *testing.T, c *cluster) {
+		first := c.Members()[0]
+		fill(t, first, 200)
+		for _, stop := range []func(){first.Kill, first.Stop, first.CutPower} {
+			stop()
+			time.Sleep(10 * time.Second)
+			first.Restart()
+			wantFilled(t, first, 200)
+			awaitRest(c)
+		}
+	}, firstHasNoSeeds)
+}
+
+func TestClientLearnsThatAllHostsHaveLostTheirKeys(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		m := c.Members()
+		fill(t, m[2], 100)
+		m[0].Kill()
+		m[1].Kill()
+		m[0].Restart()
+		m[1].Restart()
+		assert.Equal(t, "the keys", takeCensus(t, m[2], 100), census{lost: 100})
+	}, asClients("m3"))
+}
+
+func TestBothSidesServeWithAMerge(t *testing.T) {
+	long.Only(t)
+	larger := func(_ *selkie.Config, table *keyed.Config[int]) {
+		table.Merge = func(_ string, ours, theirs int) int { return max(ours, theirs) }
+	}
+	for _, size := range []int{2, 3, 5} {
+		run(t, size, func(t *testing.T, c *cluster) {
+			left, right, ctx := c.Members()[0], c.Members()[size-1], t.Context()
+			fill(t, left, 400)
+			// A side without the copy of a key has not seen its value, so that is merged too.
+			oneSided := 2000
+			if size == 2 {
+				oneSided = -1
+			}
+			c.Partition(c.Members()[:size/2]...)
+			c.AwaitAgreement()
+			each(400, func(i int) {
+				var err error
+				switch i % 4 {
+				case 0:
+					err = errors.Join(left.Program().Set(ctx, keyOf(i), 1000+i%8, 0), right.Program().Set(ctx, keyOf(i), 1004-i%8, 0))
+				case 1:
+					err = []*member{left, right}[i/4%2].Program().Set(ctx, keyOf(i), oneSided, 0)
+				case 2:
+					err = []*member{left, right}[i/4%2].Program().Delete(ctx, keyOf(i))
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			})
+			c.Heal()
+			awaitRest(c)
+			time.Sleep(30 * time.Second)
+			for i := 0; i < 400 && !t.Failed(); i += 4 {
+				wantValue(t, right, keyOf(i), 1004)
+				wantValue(t, left, keyOf(i+1), oneSided)
+				wantAbsent(t, right, keyOf(i+2))
+				wantValue(t, left, keyOf(i+3), i+3)
+			}
+		}, larger)
+	}
+}
+
+func evicting(_ *selkie.Config, table *keyed.Config[int]) { table.Evicts = true }
+
+func TestCacheServesOnBothSidesAndKeepsNothingStale(t *testing.T) {
+	long.Only(t)
+	run(t, 3, func(t *testing.T, c *cluster) {
+		alone, other := c.Members()[0], c.Members()[2]
+		fill(t, alone, 300)
+		c.Partition(alone)
+		c.AwaitAgreement()
+		each(300, func(i int) {
+			if err := []*member{alone, other}[i%2].Program().Delete(t.Context(), keyOf(i)); err != nil {
+				t.Error(err)
+			}
+		})
+		c.Heal()
+		awaitRest(c)
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "the keys", takeCensus(t, other, 300), census{absent: 300})
+	}, evicting)
+}
+
+func TestUnansweredChangeIsCalledUnknown(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		client := c.Members()[2]
+		fill(t, client, 10)
+		c.Members()[0].Freeze(3 * time.Second)
+		c.Members()[1].Freeze(3 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err := client.Program().Set(ctx, "key", 1, 0)
+		assert.WantError(t, "Set", err, keyed.ErrUnknown)
+		assert.WantError(t, "Set", err, context.DeadlineExceeded)
+		if errors.Is(err, keyed.ErrNotApplied) || !strings.Contains(err.Error(), "has not answered") {
+			t.Errorf("the error is %q", err)
+		}
+	}, asClients("m3"))
+}

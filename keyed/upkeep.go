@@ -1,0 +1,161 @@
+package keyed
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/keyed/internal/plan"
+)
+
+// This file has what a host does by the clock, and what it reports about itself.
+
+const (
+	upkeepInterval = 500 * time.Millisecond
+	// sweepTurns is after how many intervals a part removes its expired keys again.
+	sweepTurns = 10
+	// maxSweep is the most keys that one sweep of a part removes.
+	maxSweep = 4096
+	// problemTime is how long something must be wrong before it is reported.
+	problemTime = 5 * time.Second
+)
+
+func randomPause() time.Duration { return rand.N(refillPause) } //nolint:gosec // It only parts two rivals.
+
+func (h *host) keepUp() {
+	var singleSince time.Time
+	hasLeft := false
+	ticker := time.NewTicker(upkeepInterval)
+	defer ticker.Stop()
+	for round := 0; ; {
+		changed := h.hostsChanged.next()
+		h.isOutvoted.Store(h.isInMinority())
+		hasLeft = h.followReturn(hasLeft)
+		select {
+		case <-h.ctx.Done():
+			return
+		case <-changed:
+			continue
+		case <-ticker.C:
+		}
+		now := h.now()
+		round++
+		var s survey
+		for i := range h.parts {
+			h.parts[i].keepUp(now, (round+i)%sweepTurns == 0, &s)
+		}
+		if s.SingleParts == 0 || singleSince.IsZero() {
+			singleSince = now
+		}
+		h.component.SetProblem(h.problemOf(s, now.Sub(singleSince) >= problemTime))
+	}
+}
+
+// keepUp also adds the part to a survey.
+func (p *part) keepUp(now time.Time, sweeps bool, s *survey) {
+	p.mu.Lock()
+	defer p.unlock()
+	p.addTo(s, now)
+	at := instantOf(now)
+	if sweeps && p.copy != nil {
+		p.copy.Receipts.Expire(at)
+	}
+	p.retryFills(now)
+	if p.role != serving || p.runner != nil {
+		return
+	}
+	if now.Sub(p.offer.heard) >= longestCall {
+		p.offer = incomingOffer{}
+	}
+	if slices.ContainsFunc(p.followers, (*follower).isBacklogged) {
+		return
+	}
+	if sweeps {
+		p.removeExpired(at, maxSweep)
+	}
+	if p.host.mode == evicting && p.host.isOverfull() {
+		p.evict(p.copy.Entries.Bytes()/16, nil, at)
+	}
+}
+
+// A survey adds up the parts of a host.
+type survey struct {
+	Stats
+	copies, entries int    // These include second copies and orphans.
+	blockedBy       string // It names an operation whose function has been running for long.
+}
+
+func (h *host) survey() (s survey) {
+	now := h.now()
+	for i := range h.parts {
+		p := &h.parts[i]
+		p.mu.Lock()
+		p.addTo(&s, now)
+		p.mu.Unlock()
+	}
+	s.Bytes = h.bytes.Load()
+	if current := h.current.Load(); current != nil {
+		for _, other := range current.Hosts {
+			if other.IsLive() {
+				s.Hosts++
+			}
+		}
+	}
+	return s
+}
+
+func (p *part) addTo(s *survey, now time.Time) {
+	if p.orphan != nil {
+		s.copies++
+		s.entries += p.orphan.copy.Entries.Len()
+	}
+	if p.copy == nil {
+		return
+	}
+	s.copies++
+	s.entries += p.copy.Entries.Len()
+	if !p.isServer() {
+		return
+	}
+	s.Parts++
+	s.Keys += p.copy.Entries.Len()
+	if len(p.place.Holders) < 2 {
+		s.SingleParts++
+	}
+	if !slices.Equal(p.place.Holders, p.place.Wanted) {
+		s.MovingParts++
+	}
+	if p.hasGap(instantOf(now)) {
+		s.Gaps++
+	}
+	if p.runner != nil && p.runner.call != nil && now.Sub(p.runner.since) >= problemTime {
+		s.blockedBy = p.runner.call.op
+	}
+}
+
+// problemOf says what is wrong with the table on this host, or returns "".
+func (h *host) problemOf(s survey, isSingleForLong bool) string {
+	var texts []string
+	if h.isOutvoted.Load() {
+		texts = append(texts, ErrNoMajority.Error())
+	}
+	if other := h.otherShape(); other != "" {
+		texts = append(texts, fmt.Sprintf("%v: %s; give the table a new name with a new type", ErrIncompatible, other))
+	}
+	if s.Gaps > 0 {
+		texts = append(texts, fmt.Sprintf("%d of the %d parts have lost their copies, and may lack keys", s.Gaps, plan.Parts))
+	}
+	if isSingleForLong && h.mode != evicting {
+		texts = append(texts, fmt.Sprintf("%d parts have no second copy, so start another host, or raise Config.MaxBytes", s.SingleParts))
+	}
+	switch s.blockedBy {
+	case "":
+	case opOffer:
+		texts = append(texts, fmt.Sprintf("Config.Merge has been running for over %v, and holds up its part", problemTime))
+	default:
+		texts = append(texts, fmt.Sprintf("the operation %q has been running for over %v, and holds up its part", s.blockedBy, problemTime))
+	}
+	return strings.Join(texts, "; ")
+}
