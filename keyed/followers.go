@@ -153,7 +153,10 @@ func (f *follower) confirm(ticket uint64) {
 		return
 	}
 	f.acked = max(f.acked, ticket)
-	f.isHolder = true
+	if !f.isHolder {
+		f.isHolder = true
+		p.host.mayHaveFilled.Store(true)
+	}
 	p.release()
 }
 
@@ -227,7 +230,20 @@ func (f *follower) fill() {
 	p.send(f, recordEnd, nil)
 }
 
-// filled appends the followers that have become holders, and that the plan does not name as such.
+// filled returns the followers that have become holders, and that the plan does not name as such.
+func (h *host) filled() (all []plan.Filled) {
+	if !h.mayHaveFilled.Swap(false) {
+		return nil
+	}
+	for i := range h.parts {
+		all = h.parts[i].filled(all)
+	}
+	if len(all) > 0 {
+		h.mayHaveFilled.Store(true)
+	}
+	return all
+}
+
 func (p *part) filled(to []plan.Filled) []plan.Filled {
 	p.mu.Lock()
 	defer p.mu.Unlock()

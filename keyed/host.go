@@ -23,10 +23,11 @@ type host struct {
 	links    links
 	acceptor acceptor
 
-	bytes       atomic.Int64 // The copies of all parts need this much memory.
-	isOutvoted  atomic.Bool  // The member list shows that this side has no majority.
-	isLeaving   atomic.Bool
-	orphansCame chan struct{}
+	bytes         atomic.Int64 // The copies of all parts need this much memory.
+	isOutvoted    atomic.Bool  // The member list shows that this side has no majority.
+	isLeaving     atomic.Bool
+	mayHaveFilled atomic.Bool // It spares an idle host the search for new holders.
+	orphansCame   chan struct{}
 }
 
 func newHost(m *member, c *caller) *host {
@@ -173,6 +174,7 @@ func (h *host) apply(before, committed *plan.Plan, quietUntil time.Time) {
 	for i := range h.parts {
 		h.parts[i].follow(&committed.Places[i], turn)
 	}
+	h.mayHaveFilled.Store(true)
 	h.current.Store(committed)
 	h.isOutvoted.Store(h.isInMinority())
 	h.links.keepOnly(func(to plan.Process) bool {

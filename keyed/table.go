@@ -56,6 +56,7 @@ type Config[V any] struct {
 // A call waits while its key's owner is being replaced, until its context ends, and for at most 30
 // seconds.
 type Table[V any] struct {
+	name   string
 	caller *caller
 	host   *host // It is nil in a client.
 }
@@ -78,7 +79,7 @@ func Open[V any](node *selkie.Node, name string, cfg Config[V]) (*Table[V], erro
 	if err != nil {
 		return nil, fmt.Errorf("keyed: opening the table %q: %w", name, err)
 	}
-	t := &Table[V]{caller: newCaller(m)}
+	t := &Table[V]{name: name, caller: newCaller(m)}
 	if !cfg.IsClient {
 		t.host = newHost(m, t.caller)
 		t.caller.host = t.host
@@ -119,6 +120,9 @@ func (cfg Config[V]) rules() (*rules, error) {
 	}
 	return r, nil
 }
+
+// Name returns the name that [Open] was given.
+func (t *Table[V]) Name() string { return t.name }
 
 // Do runs an operation on the owner of a key, and returns its answer once the second copy has any
 // change. The calls for a key run one after another.
@@ -194,8 +198,9 @@ type Stats struct {
 	Parts int // The member serves this many of the 1,024 parts.
 	// Keys counts the entries of those parts. Their sum over all hosts is the size of the table. It
 	// includes expired keys for a few seconds, and deleted ones in a part with a gap.
-	Keys  int
-	Bytes int64 // This is what [Config.MaxBytes] limits.
+	Keys int
+	// Bytes is the memory that all copies on this member take, and MaxBytes is its limit.
+	Bytes, MaxBytes int64
 	// SingleParts counts the served parts without a whole second copy.
 	SingleParts int
 	// MovingParts counts the served parts that are not yet on the hosts that should have them.

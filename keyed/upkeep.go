@@ -13,9 +13,9 @@ import (
 // This file has what a host does by the clock, and what it reports about itself.
 
 const (
-	upkeepInterval = 500 * time.Millisecond
+	upkeepInterval = time.Second
 	// sweepTurns is after how many intervals a part removes its expired keys again.
-	sweepTurns = 10
+	sweepTurns = 5
 	// maxSweep is the most keys that one sweep of a part removes.
 	maxSweep = 4096
 	// problemTime is how long something must be wrong before it is reported.
@@ -96,6 +96,7 @@ func (h *host) survey() (s survey) {
 		p.mu.Unlock()
 	}
 	s.Bytes = h.bytes.Load()
+	s.MaxBytes = h.maxBytes
 	if current := h.current.Load(); current != nil {
 		for _, other := range current.Hosts {
 			if other.IsLive() {

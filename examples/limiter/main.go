@@ -6,8 +6,8 @@
 //	curl -X PUT localhost:8002/limit/3
 //	for i in 1 2 3 4 5; do curl localhost:8001; done
 //
-// The limit is an entry of a map, so members that start later have it, too. Each client has an owner
-// that counts its requests at all members. If the owner is gone, another one begins to count.
+// The limit is an entry of a map, which every member reads from memory. The counts are in a table,
+// so they outlast the crash or the restart of a member.
 package main
 
 import (
@@ -24,48 +24,57 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/keyed"
 )
 
-// count answers other members whether they may serve a client, until the node is closed.
-func count(node *selkie.Node) {
-	served, second := make(map[string]int), time.Now().Unix()
-	for m := range node.Receive(context.Background()) {
-		if now := time.Now().Unix(); now != second {
-			clear(served)
-			second = now
+// take counts a request of a client, and reports whether it is within the limit.
+var take = keyed.Op[int, int, bool]{Name: "take", Pure: true,
+	Func: func(e *keyed.Entry[int], limit int) (bool, error) {
+		count, exists := e.Get()
+		if count >= limit {
+			return false, nil
 		}
-		limit := 10
-		if text, ok := node.Map("limits").Get("requests"); ok {
-			limit, _ = strconv.Atoi(string(text))
+		e.Set(count + 1)
+		if !exists {
+			e.SetTTL(time.Second)
 		}
-		client := string(m.Payload)
-		served[client]++
-		_ = m.Respond(strconv.AppendBool(nil, served[client] <= limit))
+		return true, nil
+	}}
+
+func limitOf(node *selkie.Node) int {
+	text, _ := node.Map("limits").Get("requests")
+	limit, err := strconv.Atoi(string(text))
+	if err != nil {
+		return 10
+	}
+	return limit
+}
+
+// limited serves the clients that have not reached the limit, and all while the table cannot tell.
+func limited(node *selkie.Node, counts *keyed.Table[int], next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		client, _, _ := net.SplitHostPort(r.RemoteAddr)
+		limit := limitOf(node)
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		isAllowed, err := counts.Do(ctx, take, client, limit)
+		if err == nil && !isAllowed {
+			http.Error(w, "too many requests", http.StatusTooManyRequests)
+			return
+		}
+		next(w, r)
 	}
 }
 
-// limited serves clients that have not reached the limit. If their owner does not answer in time, they
-// are served.
-func limited(node *selkie.Node, next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), 100*time.Millisecond)
-		defer cancel()
-		client, _, _ := net.SplitHostPort(r.RemoteAddr)
-		for _, owner := range node.Owners(client, 1) {
-			if answer, _ := node.Request(ctx, owner.ID, []byte(client)); string(answer) == "false" {
-				http.Error(w, "too many requests", http.StatusTooManyRequests)
-				return
-			}
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-func handler(node *selkie.Node) http.Handler {
+func newHandler(node *selkie.Node) (http.Handler, error) {
+	counts, err := keyed.Open(node, "counts", keyed.Config[int]{Ops: []keyed.Operation[int]{take}})
+	if err != nil {
+		return nil, err
+	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /", limited(node, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	mux.Handle("GET /", limited(node, counts, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "served by", node.Self().Addr())
-	})))
+	}))
 	mux.HandleFunc("PUT /limit/{limit}", func(w http.ResponseWriter, r *http.Request) {
 		limit, err := strconv.Atoi(r.PathValue("limit"))
 		if err == nil {
@@ -75,10 +84,13 @@ func handler(node *selkie.Node) http.Handler {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		}
 	})
-	return mux
+	return mux, nil
 }
 
 func main() {
+	if len(os.Args) < 3 {
+		log.Fatal("usage: limiter BIND HTTP [SEED...]")
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	node, err := selkie.Start(ctx, selkie.Config{
@@ -89,8 +101,13 @@ func main() {
 		log.Fatal(err)
 	}
 	defer node.Close()
-	go count(node)
-	go func() { log.Fatal(http.ListenAndServe(os.Args[2], handler(node))) }()
+	handler, err := newHandler(node)
+	if err != nil {
+		log.Panic(err)
+	}
+	go func() { log.Fatal(http.ListenAndServe(os.Args[2], handler)) }()
 	<-ctx.Done()
-	_ = node.Leave(context.Background())
+	if err := node.Leave(context.Background()); err != nil {
+		log.Print(err)
+	}
 }

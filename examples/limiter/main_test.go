@@ -17,13 +17,11 @@ func start(ctx context.Context, cfg selkie.Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	go count(node)
-	return handler(node), nil
+	return newHandler(node)
 }
 
 func TestTheLimitCountsAtAllMembersTogether(t *testing.T) {
 	selkietest.Run(t, 3, start, func(t *testing.T, c *selkietest.Cluster[http.Handler]) {
-		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // The counts are per full second.
 		ask := func(member int, method, path, client string) int {
 			r := httptest.NewRequest(method, path, nil)
 			r.RemoteAddr = client + ":1"
@@ -48,6 +46,13 @@ func TestTheLimitCountsAtAllMembersTogether(t *testing.T) {
 				if got := served(client); got != limit {
 					t.Errorf("%s was served %d times, want %d", client, got, limit)
 				}
+			}
+		}
+
+		c.Members()[2].Stop()
+		for _, client := range []string{"10.1.0.1", "10.1.0.2"} {
+			if code := ask(0, "GET", "/", client); code != http.StatusTooManyRequests {
+				t.Errorf("after a member has left, %s gets the status %d", client, code)
 			}
 		}
 	})

@@ -7,6 +7,7 @@ go 1.27.0
 replace github.com/selkie-go/selkie => ../..
 
 require (
+	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/fxamacker/cbor/v2 v2.10.0 // indirect
 	github.com/go-json-experiment/json v1.27.2 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
@@ -17,6 +18,7 @@ require (
 	github.com/pandatix/go-abnf v0.5.5 // indirect
 	github.com/prometheus/client_model v0.6.3 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
+	go.uber.org/atomic v1.12.0 // indirect
 	go.yaml.in/yaml/v2 v2.4.5 // indirect
 	golang.org/x/crypto v0.62.0 // indirect
 	golang.org/x/mod v0.44.0 // indirect
@@ -37,6 +39,7 @@ require (
 	github.com/chromedp/chromedp v0.25.0
 	github.com/nats-io/nats.go v1.56.0
 	github.com/prometheus/common v0.75.0
+	github.com/redis/go-redis/v9 v9.24.0
 	github.com/selkie-go/selkie v0.0.0
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 	golang.org/x/sys v0.51.0

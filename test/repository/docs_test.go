@@ -97,13 +97,16 @@ func TestCodeOfTheGuideIsThatOfTheExamples(t *testing.T) {
 		return flat(string(text))
 	}
 	examples := read("foca/settings_test.go") + read("prom/example_test.go") + read("client/example_test.go") + read("leader/example_test.go") +
-		read("selkiehttp/example_test.go") + read("presence/example_test.go")
+		read("selkiehttp/example_test.go") + read("presence/example_test.go") + read("keyed/example_test.go")
 	for _, path := range paths {
 		examples += read(path)
 	}
 	pages, err := filepath.Glob("docs/library/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatal("found no guide of the library:", err)
+	}
+	if table := strings.Split(read("README.md"), "```go\n")[2]; !strings.Contains(examples, strings.Split(table, "```")[0]) {
+		t.Error("no example has the README's code of a table")
 	}
 	for _, page := range append(pages, "docs/migrate/foca.md", "docs/migrate/serf-library.md") {
 		blocks := strings.Split(read(page), "```go\n")[1:]

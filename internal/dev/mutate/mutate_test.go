@@ -35,6 +35,12 @@ func TestEveryBugOfLeasesFitsTheCode(t *testing.T) {
 	}
 }
 
+func TestEveryBugOfTablesFitsTheCode(t *testing.T) {
+	if _, err := OverlayOf("tablebugs.txt", filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestEveryBugOfTheNodeFitsTheCode(t *testing.T) {
 	_, err := OverlayOf("nodebugs.txt", filepath.Join("..", "..", ".."), t.TempDir())
 	if err != nil {

@@ -1,0 +1,43 @@
+package tables
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
+	"github.com/selkie-go/selkie/keyed"
+	"github.com/selkie-go/selkie/selkietest"
+)
+
+// The majority goes on without one host, and then dies. The survivor has old copies of most parts.
+func TestSurvivorOfADeadMajorityDeniesNoKey(t *testing.T) {
+	mutate.Plant(*plant)
+	w := newWorld(1)
+	w.isOver.Store(true) // The members make no calls of their own.
+	selkietest.Run(t, 4, w.start, func(t *testing.T, c *cluster) {
+		w.cluster = c
+		w.awaitRest()
+		survivor, majority := c.Members()[1], c.Members()[2:]
+		c.Partition(survivor)
+		c.AwaitAgreement()
+		const keys = 50
+		for i := range keys {
+			assert.Must(t, majority[0].Program().table.Set(t.Context(), fmt.Sprint(i), 1, 0))
+		}
+		for _, m := range majority {
+			m.Kill()
+			m.Restart()
+		}
+		c.Heal()
+		time.Sleep(time.Minute)
+		w.awaitRest()
+		for i := range keys {
+			if _, exists, err := survivor.Program().table.Get(t.Context(), fmt.Sprint(i)); !errors.Is(err, keyed.ErrLost) {
+				t.Fatalf("key %d: %t, %v", i, exists, err)
+			}
+		}
+	})
+}
