@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ import (
 
 var (
 	callers = flag.String("callers", "1,16,256", "the numbers of calls at once")
-	rows    = flag.String("rows", "", "measure only the rows whose names contain this `text`")
+	rows    = flag.String("rows", "", "measure only the rows whose names match this `regexp`")
 	length  = flag.Duration("time", time.Second, "the length of one measurement")
 	rounds  = flag.Int("rounds", 5, "the measurements of each cell")
 	keys    = flag.Int("keys", 1_000_000, "the counters in the table, for memory and changes")
@@ -97,7 +98,7 @@ func measureCPU() {
 	}
 	all := slices.DeleteFunc([]row{
 		theirs("Redis: INCR and WAIT", pair.increment, counterKeys),
-		ours("increment", c.client, counters.Add, counterKeys),
+		ours("increment, many keys", c.client, counters.Add, counterKeys),
 		ours("increment of one hot key", c.client, counters.Add, 1),
 		ours("increment inside a host", c.hosts[0], counters.Add, counterKeys),
 		ours("bare Request", c.client, counters.Echo, counterKeys),
@@ -106,7 +107,7 @@ func measureCPU() {
 		ours("Set of 100 kB", c.client, counters.SetBlob, blobKeys),
 		theirs("Redis: GET of 100 kB", pair.getBlob, blobKeys),
 		ours("Get of 100 kB", c.client, counters.GetBlob, blobKeys),
-	}, func(r row) bool { return !strings.Contains(r.name, *rows) })
+	}, func(r row) bool { return !regexp.MustCompile(*rows).MatchString(r.name) })
 	for count := range strings.SplitSeq(*callers, ",") {
 		printCosts(all, must(strconv.Atoi(count)))
 	}
