@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"log"
 	"net/netip"
+	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/keyed"
+	"github.com/selkie-go/selkie/selkietest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -32,7 +34,15 @@ func Example() {
 	if err := greet(ctx, node); err != nil {
 		log.Panic(err)
 	}
-	// Output: welcome back, ada
+}
+
+// The example has no output to check, because a lone node takes five real seconds to found a table.
+func TestExampleRuns(t *testing.T) {
+	selkietest.Run(t, 1, selkie.Start, func(t *testing.T, c *selkietest.Cluster[*selkie.Node]) {
+		if err := greet(t.Context(), c.Members()[0].Node()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func greet(ctx context.Context, node *selkie.Node) error {

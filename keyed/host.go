@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/keyed/internal/plan"
-	"github.com/selkie-go/selkie/keyed/internal/wire"
 )
 
 // A host is a member that holds parts of a table. It connects the parts with the network, the
@@ -26,7 +24,8 @@ type host struct {
 	bytes         atomic.Int64 // The copies of all parts need this much memory.
 	isOutvoted    atomic.Bool  // The member list shows that this side has no majority.
 	isLeaving     atomic.Bool
-	mayHaveFilled atomic.Bool // It spares an idle host the search for new holders.
+	mayHaveFilled atomic.Bool  // It spares an idle host the search for new holders.
+	idleReceivers atomic.Int32 // These run no function of the program.
 	orphansCame   chan struct{}
 }
 
@@ -40,9 +39,6 @@ func newHost(m *member, c *caller) *host {
 	return h
 }
 
-// maxReceivers limits the goroutines that take calls. They run no function of the program.
-const maxReceivers = 4
-
 func (h *host) start() error {
 	polls := h.node.Topic(h.name + "/polls")
 	if err := h.announce(); err != nil {
@@ -50,8 +46,8 @@ func (h *host) start() error {
 	}
 	h.readMarks()
 	h.component.BeforeLeave(h.handOver)
-	for range min(runtime.GOMAXPROCS(0), maxReceivers) {
-		go h.receiveCalls()
+	for range usualReceivers() {
+		h.addReceiver()
 	}
 	go h.receiveBatches()
 	go h.acceptor.receive(polls)
@@ -63,44 +59,6 @@ func (h *host) start() error {
 
 func (h *host) announce() error {
 	return h.component.SetMark(mark{process: h.self, isLeaving: h.isLeaving.Load(), shape: h.shape}.String())
-}
-
-func (h *host) receiveCalls() {
-	for m := range h.calls.Receive(h.ctx) {
-		request, err := readCall(m.Payload)
-		switch {
-		case err != nil:
-			_ = m.Refuse(err.Error()) // The caller may be gone.
-		case request.op == opPlan:
-			_ = m.Respond(h.planFor(request.payload)) // So may this one.
-		default:
-			h.parts[request.part].submit(pendingCall{call: request, replier: replier{message: m}})
-		}
-	}
-}
-
-// planFor answers a client that has a version of the plan.
-func (h *host) planFor(version []byte) []byte {
-	r := wire.NewReader(version)
-	current := h.current.Load()
-	if current.VersionOrZero() == plan.ReadVersion(&r) {
-		current = nil
-	}
-	return reply(statusDone, current.Append(nil))
-}
-
-// serveLocally returns the reply to a call of this member, or nil if the context ends first.
-func (h *host) serveLocally(ctx context.Context, request *call) []byte {
-	answered := make(chan []byte, 1)
-	deadline, _ := ctx.Deadline()
-	h.parts[request.part].submit(pendingCall{call: *request, replier: replier{local: answered, deadline: deadline}})
-	select {
-	case answer := <-answered:
-		return answer
-	case <-ctx.Done():
-	case <-h.ctx.Done():
-	}
-	return nil
 }
 
 // mayServe reports whether no other host can have begun this one's parts anew (rule T8).

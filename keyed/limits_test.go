@@ -184,3 +184,49 @@ func TestOtherTypeGetsAClearError(t *testing.T) {
 		})
 	}
 }
+
+func TestManyBlockedFunctionsLeaveTheOtherPartsAlone(t *testing.T) {
+	block := keyed.Op[int, int, int]{Name: "block", Func: func(*keyed.Entry[int], int) (int, error) {
+		time.Sleep(time.Second)
+		return 0, nil
+	}}
+	run(t, 2, func(t *testing.T, c *cluster) {
+		client := c.Members()[1].Program()
+		var blocked sync.WaitGroup
+		for i := range 50 {
+			blocked.Go(func() { _, _ = client.Do(t.Context(), block, keyOf(i), 0) })
+		}
+		time.Sleep(10 * time.Millisecond)
+		began := time.Now()
+		_, err := client.Do(t.Context(), add, "another part", 1)
+		assert.Must(t, err)
+		assert.AtMost(t, "the call", time.Since(began), 10*time.Millisecond)
+		blocked.Wait()
+	}, asClients("m2"), withOps(block))
+}
+
+func TestCallersShareNoBytesWithTheTable(t *testing.T) {
+	raise := keyed.Op[[]byte, bool, []byte]{Name: "raise", Func: func(e *keyed.Entry[[]byte], fails bool) ([]byte, error) {
+		value, _ := e.Get()
+		value[0]++
+		e.Set(value)
+		if fails {
+			return nil, assert.ErrTest
+		}
+		return value, nil
+	}}
+	selkietest.Run(t, 1, selkie.Start, func(t *testing.T, c *selkietest.Cluster[*selkie.Node]) {
+		table, err := keyed.Open(c.Members()[0].Node(), "bytes", keyed.Config[[]byte]{Ops: []keyed.Operation[[]byte]{raise}})
+		assert.Must(t, err)
+		value := []byte{1}
+		assert.Must(t, table.Set(t.Context(), "key", value, 0))
+		for _, fails := range []bool{false, true, false} {
+			clear(value)
+			answer, _ := table.Do(t.Context(), raise, "key", fails)
+			clear(answer)
+			value, _, err = table.Get(t.Context(), "key")
+			assert.Must(t, err)
+		}
+		assert.Equal(t, "the value", value, []byte{3})
+	})
+}

@@ -3,6 +3,7 @@ package keyed
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 	"time"
 )
@@ -62,7 +63,7 @@ func (op Op[V, Request, Answer]) run(s *slot, payload []byte) ([]byte, error) {
 	}
 	e := Entry[V]{slot: s}
 	if s.lookup == found {
-		e.value, err = decode[V](s.value)
+		e.value, err = decode[V](slices.Clone(s.value)) // The function may change it in place.
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the stored value cannot be read: %w", err)

@@ -24,25 +24,27 @@ type runner struct {
 	since time.Time
 }
 
-// submit takes a call, and replies sooner or later.
-func (p *part) submit(c pendingCall) {
+// submit takes a call, and replies sooner or later. If it returns a runner, the caller must see to
+// it that work is called with that.
+func (p *part) submit(c pendingCall) *runner {
 	p.mu.Lock()
 	defer p.unlock()
 	now := p.host.now()
 	if why := p.whyNotNow(now); why != statusDone {
 		p.replyNow(c.replier, reply(why, nil))
-		return
+		return nil
 	}
 	op := p.host.operations[c.op]
 	if p.runner == nil && op != nil && op.isQuick {
 		p.execute(&c, now)
-		return
+		return nil
 	}
 	p.queue = append(p.queue, c)
-	if p.runner == nil {
-		p.runner = &runner{since: now}
-		go p.work(p.runner)
+	if p.runner != nil {
+		return nil
 	}
+	p.runner = &runner{since: now}
+	return p.runner
 }
 
 // whyNotNow returns statusDone if the part takes calls.

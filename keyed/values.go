@@ -21,12 +21,13 @@ type binaryValue interface {
 	encoding.BinaryUnmarshaler
 }
 
+// encode returns bytes that may be those of the value.
 func encode[T any](value T) ([]byte, error) {
 	switch v := any(&value).(type) {
 	case *string:
 		return []byte(*v), nil
 	case *[]byte:
-		return slices.Clone(*v), nil
+		return *v, nil
 	case *bool:
 		return wire.Buffer(nil).Flag(*v), nil
 	case *int:
@@ -43,13 +44,14 @@ func encode[T any](value T) ([]byte, error) {
 	return json.Marshal(&value)
 }
 
+// decode returns a value that may keep the bytes.
 func decode[T any](encoded []byte) (value T, err error) {
 	r := wire.NewReader(encoded)
 	switch v := any(&value).(type) {
 	case *string:
 		*v = string(encoded)
 	case *[]byte:
-		*v = slices.Clone(encoded)
+		*v = encoded
 	case *bool:
 		*v = r.Flag()
 	case *int:
@@ -64,7 +66,7 @@ func decode[T any](encoded []byte) (value T, err error) {
 		}
 		*v = math.Float64frombits(binary.BigEndian.Uint64(encoded))
 	case binaryValue:
-		err = v.UnmarshalBinary(slices.Clone(encoded))
+		err = v.UnmarshalBinary(encoded)
 		return value, err
 	default:
 		err = json.Unmarshal(encoded, v)
@@ -94,11 +96,11 @@ func typeName[T any]() string {
 func combinerOf[V any](merge func(key string, ours, theirs V) V) func(key, ours, theirs []byte) []byte {
 	return func(key, ours, theirs []byte) []byte {
 		merged, err := guarded(func() ([]byte, error) {
-			a, err := decode[V](ours)
+			a, err := decode[V](slices.Clone(ours))
 			if err != nil {
 				return nil, err
 			}
-			b, err := decode[V](theirs)
+			b, err := decode[V](slices.Clone(theirs))
 			if err != nil {
 				return nil, err
 			}

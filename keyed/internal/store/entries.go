@@ -144,23 +144,36 @@ func (t *Entries) Put(e Entry) {
 		t.rebuild(t.count + 1)
 	}
 	slot, isFound := t.find(e.Key)
+	offset := int(t.slots[slot]) - 1
+	if isFound && t.overwrite(offset, e) {
+		return
+	}
 	end := len(t.records)
 	t.records = e.appendTo(t.records, 0)
+	t.slots[slot] = uint32(end + 1)
 	if !isFound {
-		t.slots[slot] = uint32(end + 1)
 		t.count++
 		return
 	}
-	offset := int(t.slots[slot] - 1)
-	if _, size := t.at(offset); size == len(t.records)-end {
-		copy(t.records[offset:], t.records[end:])
-		t.records = t.records[:end]
-		t.records[offset] |= isInUse
-		return
-	}
 	t.records[end] |= isInUse
-	t.slots[slot] = uint32(end + 1)
 	t.bury(offset)
+}
+
+// overwrite replaces the record at an offset if the entry takes the same room, and reports that.
+func (t *Entries) overwrite(offset int, e Entry) bool {
+	old, _ := t.at(offset)
+	if len(old.Value) != len(e.Value) || old.sizeOfTimes() != e.sizeOfTimes() {
+		return false
+	}
+	e.appendTo(t.records[:offset], 0)
+	t.records[offset] |= isInUse
+	return true
+}
+
+// sizeOfTimes returns the room that the expiry and the dot of an entry take, plus a constant.
+func (e Entry) sizeOfTimes() int {
+	var room [3 + 3*binary.MaxVarintLen64]byte
+	return len(Entry{Expires: e.Expires, Dot: e.Dot}.appendTo(room[:0], 0))
 }
 
 // Delete removes the entry of a key, if there is one.

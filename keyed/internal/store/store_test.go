@@ -46,7 +46,7 @@ func TestEntriesBehaveLikeAMap(t *testing.T) {
 				continue
 			}
 			want[key] = string(bytes.Repeat([]byte{byte(random.Int())}, random.IntN(4)*random.IntN(60)))
-			put(c, 1, key, want[key])
+			put(c, 1, key, want[key]) // Its dot grows from one byte to two.
 		}
 		assert.Equal(t, "the entries", contentOf(c), want)
 		assert.Equal(t, "their number", c.Entries.Len(), len(want))
