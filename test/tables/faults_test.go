@@ -22,6 +22,15 @@ func (w *world) disturb() {
 		}
 	case shaken:
 		w.Shake(w.seed, 90*time.Second)
+	case split:
+		for range 2 {
+			hosts := w.runningHosts()
+			w.random.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
+			w.Partition(hosts[:2]...)
+			time.Sleep(time.Duration(w.random.Int64N(int64(45 * time.Second))))
+			w.Heal()
+			w.pause(20 * time.Second)
+		}
 	default:
 		for range 3 {
 			undos := []func(){w.fault(false)}

@@ -41,6 +41,7 @@ const (
 	single                  // The table recovers from each fault before the next. No key is lost.
 	shaken                  // The next fault may come before that. Keys may be reported as lost.
 	overlaid                // Two faults overlap.
+	split                   // Partitions separate both copies of some parts from the majority.
 	weathers
 )
 
@@ -85,10 +86,14 @@ const client = "m1"
 
 func newWorld(seed uint64) *world {
 	random := rand.New(rand.NewPCG(seed, 1))
-	return &world{
+	w := &world{
 		seed: seed, random: random, weather: weather(seed % uint64(weathers)), history: newHistory(seed),
 		hosts: 3 + random.IntN(4), zones: []int{1, 1, 3}[random.IntN(3)], isSkewed: random.IntN(2) == 0,
 	}
+	if w.weather == split {
+		w.hosts = 4 + random.IntN(2)
+	}
+	return w
 }
 
 func (w *world) run(t *testing.T) {
