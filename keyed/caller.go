@@ -69,7 +69,7 @@ func (n *callNumbers) end(id store.CallID) {
 func (c *caller) callKey(ctx context.Context, request call, then repetition) ([]byte, error) {
 	const roomForTTL = 10
 	if len(request.key) > MaxKey || len(request.payload) > MaxValue+roomForTTL {
-		return nil, notApplied(fmt.Errorf("a key may have %d bytes, and a value or a request %d: %w", MaxKey, MaxValue, selkie.ErrTooBig))
+		return nil, notApplied(limitError{fmt.Sprintf("a key may have %d bytes, and a value or a request %d", MaxKey, MaxValue), selkie.ErrTooBig})
 	}
 	request.part = plan.PartOf(request.key)
 	return c.call(ctx, &request, then)
@@ -113,17 +113,18 @@ func (c *caller) call(ctx context.Context, request *call, then repetition) ([]by
 			}
 		}
 		changed := c.routesChanged.next()
-		if c.host == nil {
-			c.fetchPlan(ctx, current)
+		isLatest := c.host != nil || c.fetchPlan(ctx, current)
+		if isLatest && c.current.Load() == current && c.isInMinority() {
+			return nil, so.failure(ErrNoMajority)
 		}
-		if err := c.obstacle(); err != nil {
+		if err := c.mismatch(); err != nil {
 			return nil, so.failure(err)
 		}
 		if c.current.Load() == current {
 			sleep(ctx, pause, changed)
 		}
 	}
-	return nil, so.failure(fmt.Errorf("%s: %w", c.whyUnanswered(), cmp.Or(context.Cause(ctx), selkie.ErrClosed)))
+	return nil, so.failure(fmt.Errorf("%w: %w", c.whyUnanswered(), cmp.Or(context.Cause(ctx), selkie.ErrClosed)))
 }
 
 // attempt sends a call once, and reports whether that has ended it.
@@ -163,9 +164,9 @@ func errorOf(outcome status, text string) error {
 	case statusFailed:
 		return notApplied(&FuncError{Text: text})
 	case statusFull:
-		return notApplied(fmt.Errorf("%s: %w", text, selkie.ErrFull))
+		return notApplied(limitError{text, selkie.ErrFull})
 	case statusTooBig:
-		return notApplied(fmt.Errorf("%s: %w", text, selkie.ErrTooBig))
+		return notApplied(limitError{text, selkie.ErrTooBig})
 	case statusIncompatible:
 		return notApplied(fmt.Errorf("%w: %s", ErrIncompatible, text))
 	default:
@@ -198,11 +199,8 @@ func (c *caller) send(ctx context.Context, to plan.Process, request *call) (stat
 	return status(answer[0]), answer[1:]
 }
 
-// obstacle returns why waiting would not help a call, or nil.
-func (c *caller) obstacle() error {
-	if c.isInMinority() {
-		return ErrNoMajority
-	}
+// mismatch returns an error if the table has been founded with another shape.
+func (c *caller) mismatch() error {
 	if other := c.otherShape(); other != "" && c.current.Load() == nil && !c.hasOwnTable() {
 		return fmt.Errorf("%w: %s", ErrIncompatible, other)
 	}
@@ -221,39 +219,45 @@ func (c *caller) hasOwnTable() bool {
 	return false
 }
 
-func (c *caller) whyUnanswered() string {
-	if c.current.Load() != nil {
-		return "the key's owner has not answered"
+// whyUnanswered explains why a call has found no server.
+func (c *caller) whyUnanswered() error {
+	running, _, _ := c.countHosts()
+	switch err := c.node.KnowsCluster(); {
+	case running > 0 && c.current.Load() != nil:
+		return errors.New("the key's owner has not answered")
+	case c.awaitsFormerHosts():
+		return ErrNoMajority
+	case err != nil:
+		return fmt.Errorf("the table is not known yet: %w", err)
+	case running == 0:
+		return errors.New("no member hosts the table")
 	}
-	if err := c.node.KnowsCluster(); err != nil {
-		return "the table is not known yet: " + err.Error()
-	}
-	if len(c.marked.Load().ours) == 0 {
-		return "no member hosts the table"
-	}
-	return "the hosts have not agreed on the table yet, which needs more than half of them"
+	return errors.New("the hosts have not agreed on the table yet, which needs more than half of them")
 }
 
 // fetchPlan asks any host for its plan, unless the client has got another one than stale meanwhile.
-func (c *caller) fetchPlan(ctx context.Context, stale *plan.Plan) {
+// It reports whether no later plan than the client's is within reach.
+func (c *caller) fetchPlan(ctx context.Context, stale *plan.Plan) (isLatest bool) {
 	select {
 	case c.fetching <- struct{}{}:
 		defer func() { <-c.fetching }()
 	case <-ctx.Done():
-		return
+		return false
 	}
 	source, isThere := c.anyHost()
 	if c.current.Load() != stale || !isThere {
-		return
+		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTime)
 	defer cancel()
 	outcome, answer := c.send(ctx, source, &call{op: opPlan, payload: stale.VersionOrZero().Append(nil)})
 	r := wire.NewReader(answer)
 	if fetched := plan.Read(&r); outcome == statusDone && fetched != nil {
+		_ = c.component.SetMark(witnessMark) // Without room for it, only a loss of all hosts goes unreported.
 		c.current.Store(fetched)
 		c.routesChanged.notify()
 	}
+	return outcome == statusDone
 }
 
 // anyHost returns a running host at random, and one that is not suspected if it can.

@@ -17,8 +17,6 @@ const (
 	hostLease = 20 * time.Second
 	// leastSilence is how long a coordinator must have waited for a host before it excludes that.
 	leastSilence = 2 * time.Second
-	// gapTime is for how long a part that has lost its copies says that keys may be missing.
-	gapTime = 24 * time.Hour
 )
 
 // withDrift returns how long one host waits to be sure that a time has passed on another.

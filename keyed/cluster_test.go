@@ -102,7 +102,7 @@ func awaitRest(c *cluster) {
 	})
 }
 
-func isHost(m *member) bool { return m.Node().Self().Mark("keyed/counters") != "" }
+func isHost(m *member) bool { return m.Program().Table != nil && m.Program().Stats().MaxBytes > 0 }
 
 func keyOf(i int) string { return fmt.Sprint("key", i) }
 

@@ -21,8 +21,6 @@ const (
 	shortestPoll, longestPoll = 5 * time.Millisecond, 500 * time.Millisecond
 	// longestSilence is after how long a host is excluded that answers the node, but not the table.
 	longestSilence = 15 * time.Second
-	// absence is after how long a silent host no longer counts towards the majority.
-	absence = 5 * time.Minute
 )
 
 // A coordinator runs on every host, but polls only on the oldest. Only its goroutine uses it.
@@ -335,8 +333,6 @@ func (c *coordinator) presenceOf(h plan.Host, r *round) plan.Presence {
 	switch {
 	case c.isGone(h, r):
 		return plan.Gone
-	case silence >= absence:
-		return plan.Absent
 	case silence >= withDrift(hostLease):
 		return plan.Lapsed
 	case silence < withDrift(leastSilence) || (seemsToRun && silence < longestSilence):

@@ -29,3 +29,13 @@ type FuncError struct{ Text string }
 
 // Error returns the text.
 func (e *FuncError) Error() string { return e.Text }
+
+// A limitError wraps an error of the node without its text, which speaks of packets.
+type limitError struct {
+	text string
+	kind error
+}
+
+func (e limitError) Error() string { return e.text }
+
+func (e limitError) Unwrap() error { return e.kind }

@@ -1,6 +1,7 @@
 package keyed
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/selkie-go/selkie"
@@ -14,15 +15,14 @@ func (c *coordinator) found(r *round) stepResult {
 	if !r.isWhole || h.node.KnowsCluster() != nil || slices.ContainsFunc(r.strangers, comesFirst) || !c.hasAskedEverybody(r) {
 		return idle
 	}
-	silent, ended := c.formerHosts()
 	facts, _ := c.factsOf(r)
 	if facts.Hosts[h.self].Presence != plan.Answering || facts.Hosts[h.self].ID == (selkie.ID{}) {
 		return idle
 	}
-	if h.mode == strict && silent >= len(r.votes) {
-		return idle // They may be serving on the other side of a partition.
+	if h.awaitsFormerHosts() {
+		return idle
 	}
-	return c.propose(plan.First(h.self, facts, silent+ended > 0), r)
+	return c.propose(plan.First(h.self, facts, h.showsFormerTable()), r)
 }
 
 // hasAskedEverybody reports whether no member has turned up since the round began.
@@ -35,20 +35,36 @@ func (c *coordinator) hasAskedEverybody(r *round) bool {
 	return true
 }
 
-// formerHosts counts the listed members that have opened the table, and no longer run.
-func (c *coordinator) formerHosts() (silent, ended int) {
-	all := c.host.marked.Load()
-	hosts := slices.Clone(all.others)
-	for _, host := range all.ours {
-		hosts = append(hosts, host)
-	}
-	for _, host := range hosts {
+// countHosts counts the listed members that have opened the table in any way.
+func (m *member) countHosts() (running, silent, ended int) {
+	all := m.marked.Load()
+	for _, host := range slices.AppendSeq(slices.Clone(all.others), maps.Values(all.ours)) {
 		switch {
+		case isRunning(host.Member):
+			running++
 		case host.State == selkie.Left || host.Gone():
 			ended++
-		case host.State == selkie.Down:
+		default:
 			silent++
 		}
 	}
-	return silent, ended
+	return running, silent, ended
+}
+
+// awaitsFormerHosts reports whether no table may be founded, because most hosts may be serving one
+// on the other side of a partition.
+func (m *member) awaitsFormerHosts() bool {
+	running, silent, _ := m.countHosts()
+	return m.mode == strict && silent > 0 && silent >= running
+}
+
+// showsFormerTable reports whether the member list shows that there has been a table of this name.
+func (m *member) showsFormerTable() bool {
+	for listed := range m.node.Members() {
+		if isRunning(listed) && listed.Mark(m.name) == witnessMark {
+			return true
+		}
+	}
+	_, silent, ended := m.countHosts()
+	return silent+ended > 0
 }

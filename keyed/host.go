@@ -111,7 +111,7 @@ func (h *host) whyStranded(held survey, cause error) error {
 	if held.entries == 0 || h.mode == evicting {
 		return nil
 	}
-	return fmt.Errorf("%s still has %d keys here: %w", h.name, held.entries, cause)
+	return fmt.Errorf("%s cannot hand over its keys, of which it has %d: %w", h.name, held.entries, cause)
 }
 
 // followReturn takes parts again once a node that has left has joined anew.

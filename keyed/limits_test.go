@@ -72,6 +72,8 @@ func TestFullTableRefusesAndRecovers(t *testing.T) {
 			assert.AtMost(t, "the bytes of a host", int(m.Program().Stats().Bytes), smallLimit*11/10)
 		}
 
+		awaitProblem(c, "is full")
+
 		// The others stand in for a host that fails, even though they are full.
 		c.Members()[2].Kill()
 		awaitRest(c)

@@ -47,13 +47,17 @@ func join(node *selkie.Node, name string, r *rules) (*member, error) {
 	go func() {
 		defer cancel()
 		for e := range node.Watch(ctx) {
-			if e.Kind == selkie.EventSnapshot || e.Member.Mark(name) != "" || m.concerns(e.Member) {
+			_, isHost := parseMark(e.Member.Mark(name))
+			if e.Kind == selkie.EventSnapshot || isHost || m.concerns(e.Member) {
 				m.readMarks()
 			}
 		}
 	}()
 	return m, nil
 }
+
+// witnessMark is what a client announces once it has had a plan, which may outlast all hosts.
+const witnessMark = "client"
 
 // A mark is what a host announces.
 type mark struct {
@@ -123,18 +127,35 @@ func (m *member) locate(process plan.Process) (_ selkie.ID, isThere bool) {
 	return host.ID, isListed && isRunning(host.Member)
 }
 
-// isGone reports whether a host's process has provably ended, has left, or was removed.
-func (m *member) isGone(h plan.Host) bool {
-	if host, isListed := m.marked.Load().ours[h.Process]; isListed {
-		return host.ID.Generation() >= h.ID.Generation() && (host.State == selkie.Left || host.Gone())
+// A standing is what the member list says about a host of a plan.
+type standing uint8
+
+const (
+	seemsPresent standing = iota // It runs, or another process does at its address.
+	seemsSilent
+	provenGone // Its process has provably ended, has left, or was removed.
+)
+
+func (m *member) standingOf(h plan.Host) standing {
+	host, isMarked := m.marked.Load().ours[h.Process]
+	listed, isListed := host.Member, isMarked
+	if !isMarked {
+		listed, isListed = m.node.Member(h.ID.Addr().AddrPort())
 	}
-	successor, isListed := m.node.Member(h.ID.Addr().AddrPort())
-	if !isListed || successor.ID.Generation() < h.ID.Generation() {
-		return false
+	announced, isHost := parseMark(listed.Mark(m.name))
+	hasEnded := listed.State == selkie.Left || listed.Gone() || (isHost && announced.process != h.Process)
+	switch {
+	case !isListed:
+		return seemsSilent
+	case hasEnded && listed.ID.Generation() >= h.ID.Generation():
+		return provenGone
+	case listed.State.Active():
+		return seemsPresent
 	}
-	announced, isHost := parseMark(successor.Mark(m.name))
-	return successor.State == selkie.Left || successor.Gone() || (isHost && announced.process != h.Process)
+	return seemsSilent
 }
+
+func (m *member) isGone(h plan.Host) bool { return m.standingOf(h) == provenGone }
 
 // isInMinority reports whether the member list shows that this side of a partition may not serve.
 func (m *member) isInMinority() bool {
@@ -142,12 +163,14 @@ func (m *member) isInMinority() bool {
 	if m.mode != strict || current == nil {
 		return false
 	}
-	isPresent := func(h plan.Host) bool {
-		listed, isListed := m.node.Member(h.ID.Addr().AddrPort())
-		_, hasMoved := m.locate(h.Process)
-		return hasMoved || (isListed && listed.State.Active())
+	standings := make(map[plan.Process]standing, len(current.Hosts)) // The list may change meanwhile.
+	for _, h := range current.Hosts {
+		standings[h.Process] = m.standingOf(h)
 	}
-	return !current.HasMajority(true, isPresent, m.isGone)
+	has := func(s standing) func(plan.Host) bool {
+		return func(h plan.Host) bool { return standings[h.Process] == s }
+	}
+	return !current.HasMajority(true, has(seemsPresent), has(provenGone))
 }
 
 // otherShape describes the running hosts that have opened the table differently, or returns "".

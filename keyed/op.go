@@ -107,8 +107,8 @@ func (e *Entry[V]) Set(value V) {
 	e.isSet = true
 }
 
-// SetTTL makes the key expire after a time from now, or never if that is zero. It has no effect on
-// a key that does not exist when the function returns.
+// SetTTL makes the key expire after a time from now, or never if that is zero. A time in the past
+// counts as a millisecond. It has no effect on a key that does not exist when the function returns.
 func (e *Entry[V]) SetTTL(ttl time.Duration) { e.slot.setTTL(ttl) }
 
 // TTL returns the time until the key expires, or zero if it does not.

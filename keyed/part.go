@@ -161,7 +161,10 @@ func (p *part) dropCopy(wasAway bool) {
 func (p *part) serve(t turn) {
 	now := instantOf(p.host.now())
 	if p.copy == nil {
-		p.copy = newCopy(p.place, t.doubt, now)
+		p.copy = &store.Copy{Position: store.Dot{Term: p.place.Term}, Doubt: t.doubt}
+		if p.place.Start != plan.Empty {
+			p.openGap(p.place.Lost, now)
+		}
 	}
 	if !p.isServer() {
 		p.term = p.place.Term
@@ -172,21 +175,16 @@ func (p *part) serve(t turn) {
 	p.chooseFollowers()
 	if p.copy.Doubt != t.doubt {
 		p.copy.Doubt = t.doubt
-		p.copy.Gap = store.Gap{Until: now + store.Instant(gapTime.Milliseconds())}
-		p.copy.Broken = now
+		p.openGap(plan.Loss{}, now)
 		p.copy.Position = p.copy.Next(p.term)
 		p.refillAll()
 	}
 	p.release()
 }
 
-func newCopy(place *plan.Place, doubt plan.Term, now store.Instant) *store.Copy {
-	c := &store.Copy{Position: store.Dot{Term: place.Term}, Doubt: doubt}
-	if place.Start != plan.Empty {
-		c.Gap = store.Gap{Until: now + store.Instant(gapTime.Milliseconds()), Lost: place.Lost}
-		c.Broken = now
-	}
-	return c
+func (p *part) openGap(lost plan.Loss, now store.Instant) {
+	p.copy.Gap = store.Gap{Until: now + store.Instant(p.host.gapTime.Milliseconds()), Lost: lost}
+	p.copy.Broken = now
 }
 
 // yield stops new calls if an accepted plan has another server for the part, and allows them again

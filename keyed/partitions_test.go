@@ -198,12 +198,17 @@ func TestClientLearnsThatAllHostsHaveLostTheirKeys(t *testing.T) {
 	run(t, 3, func(t *testing.T, c *cluster) {
 		m := c.Members()
 		fill(t, m[2], 100)
-		m[0].Kill()
-		m[1].Kill()
+		time.Sleep(time.Second)
+		for _, host := range m[:2] {
+			host.Kill()
+			host.Wipe()
+		}
 		m[0].Restart()
 		m[1].Restart()
 		assert.Equal(t, "the keys", takeCensus(t, m[2], 100), census{lost: 100})
-	}, asClients("m3"))
+		time.Sleep(time.Minute)
+		assert.Equal(t, "the keys after the gap", takeCensus(t, m[2], 100), census{absent: 100})
+	}, asClients("m3"), func(_ *selkie.Config, table *keyed.Config[int]) { table.GapTime = time.Minute })
 }
 
 func TestBothSidesServeWithAMerge(t *testing.T) {
@@ -285,4 +290,56 @@ func TestUnansweredChangeIsCalledUnknown(t *testing.T) {
 			t.Errorf("the error is %q", err)
 		}
 	}, asClients("m3"))
+}
+
+func TestHostsMayRestartBesideASilentOne(t *testing.T) {
+	long.Only(t)
+	for silent := range 3 {
+		for _, stop := range []func(*member){(*member).Stop, (*member).Kill} {
+			run(t, 4, func(t *testing.T, c *cluster) {
+				client := c.Members()[3]
+				fill(t, client, 200)
+				c.Members()[silent].CutPower()
+				awaitRest(c)
+				for _, m := range c.Running()[:2] {
+					stop(m)
+					wantFilled(t, client, 200)
+					m.Restart()
+					awaitRest(c)
+				}
+				wantAbsent(t, client, "never set")
+			}, asClients("m4"))
+		}
+	}
+}
+
+func TestHostMayLeaveRightAfterAnotherHasFallenSilent(t *testing.T) {
+	for silent := range long.Pick(1, 3) {
+		run(t, 3, func(t *testing.T, c *cluster) {
+			m := c.Members()
+			fill(t, m[0], 200)
+			m[silent].CutPower()
+			assert.Must(t, m[(silent+1)%3].Node().Leave(t.Context()))
+			wantFilled(t, m[(silent+2)%3], 200)
+		})
+	}
+}
+
+func TestHostThatReturnsAloneSaysWhatItWaitsFor(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		m := c.Members()
+		fill(t, m[0], 10)
+		time.Sleep(time.Minute) // The members save their lists.
+		for _, host := range m {
+			host.CutPower()
+		}
+		m[0].Restart()
+		awaitProblem(c, "selkie remove")
+		_, _, err := m[0].Program().Get(t.Context(), "key")
+		assert.WantError(t, "Get", err, keyed.ErrNoMajority)
+		for _, host := range m[1:] {
+			assert.Must(t, m[0].Node().Remove(host.Node().Self().ID))
+		}
+		assert.Equal(t, "the keys", takeCensus(t, m[0], 10), census{lost: 10})
+	})
 }

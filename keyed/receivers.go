@@ -51,7 +51,10 @@ func (h *host) receiveCalls() {
 func (h *host) planFor(version []byte) []byte {
 	r := wire.NewReader(version)
 	current := h.current.Load()
-	if current.VersionOrZero() == plan.ReadVersion(&r) {
+	if current == nil {
+		return reply(statusElsewhere, nil)
+	}
+	if current.Version == plan.ReadVersion(&r) {
 		current = nil
 	}
 	return reply(statusDone, current.Append(nil))

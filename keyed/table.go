@@ -18,6 +18,8 @@ const (
 	MaxValue = 256 << 10 // An encoded value, request or answer may have this many bytes.
 	// DefaultMaxBytes is the default of [Config.MaxBytes].
 	DefaultMaxBytes = 256 << 20
+	// DefaultGapTime is the default of [Config.GapTime].
+	DefaultGapTime = 24 * time.Hour
 
 	maxName = 100
 )
@@ -35,6 +37,10 @@ type Config[V any] struct {
 	// that needs more memory fails with [selkie.ErrFull]. The host accepts twice as much from others
 	// that have failed or left. If zero, DefaultMaxBytes.
 	MaxBytes int64
+
+	// GapTime is for how long missing keys give [ErrLost] after their part has lost its copies. If
+	// all keys expire, make it their longest time to live. If zero, DefaultGapTime.
+	GapTime time.Duration
 
 	// Evicts makes the table a cache, which drops keys that have not been used for long instead of
 	// refusing new ones. It never reports [ErrLost]. All sides of a partition serve, and the keys of
@@ -92,10 +98,12 @@ func Open[V any](node *selkie.Node, name string, cfg Config[V]) (*Table[V], erro
 
 // rules checks the settings, and returns them without the type of the values.
 func (cfg Config[V]) rules() (*rules, error) {
-	r := &rules{maxBytes: cmp.Or(cfg.MaxBytes, DefaultMaxBytes), operations: builtInOperations()}
+	r := &rules{maxBytes: cmp.Or(cfg.MaxBytes, DefaultMaxBytes), gapTime: cmp.Or(cfg.GapTime, DefaultGapTime), operations: builtInOperations()}
 	switch {
 	case cfg.MaxBytes < 0:
 		return nil, fmt.Errorf("keyed: Config.MaxBytes is negative: %d", cfg.MaxBytes)
+	case cfg.GapTime < 0:
+		return nil, fmt.Errorf("keyed: Config.GapTime is negative: %v", cfg.GapTime)
 	case cfg.Evicts && cfg.Merge != nil:
 		return nil, errors.New("keyed: a table either evicts or merges, because an evicted key could return in a merge")
 	case cfg.Evicts:
@@ -205,7 +213,7 @@ type Stats struct {
 	SingleParts int
 	// MovingParts counts the served parts that are not yet on the hosts that should have them.
 	MovingParts int
-	// Gaps counts the served parts that have lost their copies within the last day.
+	// Gaps counts the served parts that have lost their copies within [Config.GapTime].
 	Gaps int
 }
 

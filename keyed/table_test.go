@@ -70,13 +70,15 @@ func TestMembersWithoutTheTableOwnNothing(t *testing.T) {
 }
 
 func TestClientWithoutHostsIsTold(t *testing.T) {
-	selkietest.Run(t, 1, starter(asClients("m1")), func(t *testing.T, c *cluster) {
+	run(t, 2, func(t *testing.T, c *cluster) {
+		wantAbsent(t, c.Members()[0], "key")
+		c.Members()[1].Stop()
 		_, _, err := c.Members()[0].Program().Get(t.Context(), "key")
 		assert.WantError(t, "Get", err, keyed.ErrNotApplied)
 		if !strings.Contains(err.Error(), "no member hosts the table") {
 			t.Errorf("the error is %q", err)
 		}
-	})
+	}, asClients("m1"))
 }
 
 func TestKeysExpire(t *testing.T) {
@@ -231,6 +233,7 @@ func TestOpenRefusesBadSettings(t *testing.T) {
 			{"", keyed.Config[int]{}, "1 to 100 bytes"},
 			{"taken", keyed.Config[int]{}, "already has"},
 			{"a", keyed.Config[int]{MaxBytes: -1}, "negative"},
+			{"a", keyed.Config[int]{GapTime: -1}, "negative"},
 			{"a", keyed.Config[int]{Evicts: true, Merge: merge}, "either evicts or merges"},
 			{"a", keyed.Config[int]{Ops: []keyed.Operation[int]{add, add}}, "twice"},
 			{"a", keyed.Config[int]{Ops: []keyed.Operation[int]{keyed.Op[int, int, int]{Name: "idle"}}}, "no function"},

@@ -26,6 +26,7 @@ func randomPause() time.Duration { return rand.N(refillPause) } //nolint:gosec /
 
 func (h *host) keepUp() {
 	var singleSince time.Time
+	opened := h.now()
 	hasLeft := false
 	ticker := time.NewTicker(upkeepInterval)
 	defer ticker.Stop()
@@ -49,7 +50,9 @@ func (h *host) keepUp() {
 		if s.SingleParts == 0 || singleSince.IsZero() {
 			singleSince = now
 		}
-		h.component.SetProblem(h.problemOf(s, now.Sub(singleSince) >= problemTime))
+		s.isSingleForLong = now.Sub(singleSince) >= problemTime
+		s.isUnfounded = h.current.Load() == nil && now.Sub(opened) >= problemTime
+		h.component.SetProblem(h.problemOf(s))
 	}
 }
 
@@ -85,6 +88,9 @@ type survey struct {
 	Stats
 	copies, entries int    // These include second copies and orphans.
 	blockedBy       string // It names an operation whose function has been running for long.
+
+	// Only the upkeep, which sees the time pass, sets these.
+	isSingleForLong, isUnfounded bool
 }
 
 func (h *host) survey() (s survey) {
@@ -137,9 +143,9 @@ func (p *part) addTo(s *survey, now time.Time) {
 }
 
 // problemOf says what is wrong with the table on this host, or returns "".
-func (h *host) problemOf(s survey, isSingleForLong bool) string {
+func (h *host) problemOf(s survey) string {
 	var texts []string
-	if h.isOutvoted.Load() {
+	if h.isOutvoted.Load() || (s.isUnfounded && h.awaitsFormerHosts()) {
 		texts = append(texts, ErrNoMajority.Error())
 	}
 	if other := h.otherShape(); other != "" {
@@ -148,7 +154,10 @@ func (h *host) problemOf(s survey, isSingleForLong bool) string {
 	if s.Gaps > 0 {
 		texts = append(texts, fmt.Sprintf("%d of the %d parts have lost their copies, and may lack keys", s.Gaps, plan.Parts))
 	}
-	if isSingleForLong && h.mode != evicting {
+	if h.isFull() && h.mode != evicting {
+		texts = append(texts, "this host is full and refuses new keys, so start another one, or raise Config.MaxBytes")
+	}
+	if s.isSingleForLong && h.mode != evicting {
 		texts = append(texts, fmt.Sprintf("%d parts have no second copy, so start another host, or raise Config.MaxBytes", s.SingleParts))
 	}
 	switch s.blockedBy {

@@ -107,7 +107,7 @@ func (p *program) caller(call Call) func(ctx context.Context, key string) error 
 		blob[i] = byte(i)
 	}
 	hosts := slices.DeleteFunc(slices.Collect(p.node.Members()), func(m selkie.Member) bool {
-		return m.Mark("keyed/counters") == "" || m.State != selkie.Alive
+		return m.Self || m.State != selkie.Alive
 	})
 	return func(ctx context.Context, key string) (err error) {
 		switch call {

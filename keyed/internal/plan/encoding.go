@@ -111,7 +111,7 @@ func (p *Plan) readHosts(r *wire.Reader) {
 		if h.ID.UnmarshalText(r.Bytes()) != nil || !isInOrder {
 			r.Fail()
 		}
-		h.Seat = Seat(r.Below(int(Retiring) + 1))
+		h.Seat = Seat(r.Below(int(Unseated) + 1))
 		h.Admission = Term(r.Number())
 		p.Hosts = append(p.Hosts, h)
 	}

@@ -21,7 +21,6 @@ const (
 	Quiet                     // It has not, but that is no reason yet to go on without it.
 	Silent                    // It may be excluded.
 	Lapsed                    // Its lease has run out, so it has stopped serving.
-	Absent                    // It has been silent for so long that it no longer counts.
 	Gone                      // Its process has ended or left.
 )
 
@@ -96,7 +95,7 @@ func (p *Plan) Next(facts Facts) (next *Plan, differs bool) {
 func (p *Plan) nextHosts(facts Facts) (hosts []Host) {
 	for _, h := range p.Hosts {
 		fact := facts.Hosts[h.Process]
-		if fact.Presence == Gone || (facts.IsCommitted && h.Seat == Retiring) {
+		if fact.Presence == Gone || (fact.Presence == Lapsed && h.Seat == Unseated && !p.hasPlaceOn(h.Process)) {
 			continue
 		}
 		switch {
@@ -107,10 +106,7 @@ func (p *Plan) nextHosts(facts Facts) (hosts []Host) {
 			h.ID = fact.ID
 		}
 		if facts.IsCommitted {
-			h.Seat = Seated
-		}
-		if facts.IsCommitted && fact.Presence == Absent {
-			h.Seat = Retiring
+			h.Seat = h.nextSeat()
 		}
 		hosts = append(hosts, h)
 	}
@@ -122,6 +118,24 @@ func (p *Plan) nextHosts(facts Facts) (hosts []Host) {
 	}
 	slices.SortFunc(hosts, func(a, b Host) int { return cmp.Compare(a.Process, b.Process) })
 	return hosts
+}
+
+// nextSeat lets exactly the live hosts count, one committed plan after they have changed.
+func (h Host) nextSeat() Seat {
+	hasCounted := h.Seat == Seated || h.Seat == Joining
+	switch {
+	case hasCounted && h.IsLive():
+		return Seated
+	case hasCounted:
+		return Retiring
+	case h.IsLive():
+		return Joining
+	}
+	return Unseated
+}
+
+func (p *Plan) hasPlaceOn(host Process) bool {
+	return slices.ContainsFunc(p.Places[:], func(place Place) bool { return place.Has(host) })
 }
 
 // filledByPart returns the new whole copies of each part, as its server reports them.

@@ -65,9 +65,10 @@ const (
 	Seated Seat = iota
 	Joining
 	Retiring
+	Unseated // The host is listed only because it may still be serving.
 )
 
-// A Host is a process that counts towards the majority of a table.
+// A Host is a process that has joined a table.
 type Host struct {
 	Process Process
 	ID      selkie.ID // The process had this identity when it was last admitted.
@@ -154,7 +155,7 @@ func (p *Plan) HasMajority(isCommitted bool, isPresent, isGone func(Host) bool) 
 	holdsWithout := func(skipped Seat) bool {
 		counted, present, hasOldest := 0, 0, false
 		for _, h := range p.Hosts {
-			if h.Seat == skipped || isGone(h) {
+			if h.Seat == skipped || h.Seat == Unseated || isGone(h) {
 				continue
 			}
 			if isPresent(h) {

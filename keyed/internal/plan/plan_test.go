@@ -122,6 +122,17 @@ func TestNewHostsAloneCannotOutvoteTheOldOnes(t *testing.T) {
 	assert.Equal(t, "afterwards", p.HasMajority(true, isNew, nobody), true)
 }
 
+func TestExcludedHostStopsCounting(t *testing.T) {
+	facts := answering(t, 3, 1)
+	facts.Hosts[1] = Fact{Presence: Silent}
+	p := settle(settled(t, 3, 1), facts)
+	is := func(process Process) func(Host) bool { return func(h Host) bool { return h.Process == process } }
+	assert.Equal(t, "a majority after a further host has gone", p.HasMajority(false, is(3), is(2)), true)
+	assert.Equal(t, "the hosts while it may be serving", len(p.Hosts), 3)
+	facts.Hosts[1] = Fact{Presence: Lapsed}
+	assert.Equal(t, "the hosts afterwards", len(settle(p, facts).Hosts), 2)
+}
+
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(settled(f, 3, 1).Append(nil)))
 	f.Fuzz(func(t *testing.T, message []byte) {
