@@ -153,6 +153,9 @@ func clocks(e *Evidence) (found []Finding) {
 	return []Finding{{Level: level, Text: "against this agent, " + cli.ListSome(off, strings.Clone), Remedy: remedy}}
 }
 
+// unknownVersion is that of a program which takes selkie from a directory.
+const unknownVersion = "(devel)"
+
 func versions(e *Evidence) []Finding {
 	if e.IsFoca {
 		return e.lonely()
@@ -162,6 +165,9 @@ func versions(e *Evidence) []Finding {
 		if at := m.Addr().String(); m.State.Active() && e.Versions[at] != "" {
 			byVersion[e.Versions[at]] = append(byVersion[e.Versions[at]], at)
 		}
+	}
+	if len(byVersion) == 2 && byVersion[unknownVersion] != nil {
+		return fine("all whose release is known run the same one")
 	}
 	if len(byVersion) <= 1 {
 		return fine("all that answered run %s", e.Self.Version)

@@ -93,6 +93,7 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 		`fail keys: .*no encryption yet`:            func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Using: others}) },
 		`warn keys: .*its first key`:                func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Held: true}) },
 		`warn keys: a rotation`:                     func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Held: true, Using: others}) },
+		`^()$`:                                      func(e *Evidence) { e.Versions[at(1)] = unknownVersion },
 		`warn versions: v1 at m0 .*; v2 at m1`:      func(e *Evidence) { e.Versions[at(1)] = "v2" },
 
 		`warn seeds: empty`:     func(e *Evidence) { e.Warnings = []api.Warning{{Kind: api.WarningSeeds, Text: "empty"}} },
