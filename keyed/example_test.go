@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/keyed"
 	"github.com/selkie-go/selkie/selkietest"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -18,6 +19,31 @@ import (
 type Session struct {
 	User string
 	Cart []string
+}
+
+// touch returns a session, and extends it if it exists.
+var touch = keyed.Op[Session, time.Duration, *Session]{Name: "touch", Pure: true,
+	Func: func(e *keyed.Entry[Session], ttl time.Duration) (*Session, error) {
+		session, exists := e.Get()
+		if !exists {
+			return nil, nil
+		}
+		e.SetTTL(ttl)
+		return &session, nil
+	}}
+
+func TestTouchedSessionLasts(t *testing.T) {
+	selkietest.Run(t, 1, selkie.Start, func(t *testing.T, c *selkietest.Cluster[*selkie.Node]) {
+		sessions, err := keyed.Open(c.Members()[0].Node(), "sessions", keyed.Config[Session]{Ops: []keyed.Operation[Session]{touch}})
+		assert.Must(t, err)
+		assert.Must(t, sessions.Set(t.Context(), "token", Session{User: "ada"}, time.Minute))
+		for _, idle := range []time.Duration{50 * time.Second, 50 * time.Second, 70 * time.Second} {
+			time.Sleep(idle)
+			session, err := sessions.Do(t.Context(), touch, "token", time.Minute)
+			assert.Must(t, err)
+			assert.Equal(t, "whether the session exists", session != nil, idle < time.Minute)
+		}
+	})
 }
 
 func Example() {

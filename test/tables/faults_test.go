@@ -10,6 +10,11 @@ import (
 func (w *world) disturb() {
 	switch w.weather {
 	case planned:
+		if w.random.IntN(3) == 0 { // The changes happen beside a machine that has died before.
+			w.anyHost().CutPower()
+			w.awaitRest()
+			w.history.forgetErrors()
+		}
 		for range 10 {
 			w.change()
 		}

@@ -47,13 +47,14 @@ const (
 type history struct {
 	ticks, values atomic.Int64
 
-	mu       sync.Mutex
-	busy     [busyKeys]string
-	calls    map[string][]porcupine.Operation
-	unknown  map[string]int
-	answered int
-	losses   int     // So many answers have said that their key may have been lost.
-	errs     []error // These are of members that were running throughout the call.
+	mu        sync.Mutex
+	busy      [busyKeys]string
+	calls     map[string][]porcupine.Operation
+	unknown   map[string]int
+	answered  int
+	losses    int     // So many answers have said that their key may have been lost.
+	errs      []error // These are of members that were running throughout the call.
+	errsSince time.Time
 }
 
 func newHistory(seed uint64) *history {
@@ -95,7 +96,7 @@ func (h *history) call(ctx context.Context, p *program, key string, k kind) {
 
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err != nil && ctx.Err() == nil && !p.isStopping.Load() {
+	if err != nil && ctx.Err() == nil && !p.isStopping.Load() && !in.began.Before(h.errsSince) {
 		h.errs = append(h.errs, fmt.Errorf("%v at %s, %s: %w", k, p.name, in.began.Format("04:05.000"), err))
 	}
 	switch {
@@ -111,6 +112,14 @@ func (h *history) call(ctx context.Context, p *program, key string, k kind) {
 		h.losses++
 	}
 	h.calls[key] = append(h.calls[key], op)
+}
+
+// forgetErrors forgets those of the calls that have begun by now.
+func (h *history) forgetErrors() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.errs = nil
+	h.errsSince = time.Now()
 }
 
 func (h *history) noteUnknown(key string) {
