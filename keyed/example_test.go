@@ -3,7 +3,6 @@ package keyed_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log"
 	"net/netip"
 	"testing"
@@ -89,7 +88,7 @@ func greet(ctx context.Context, node *selkie.Node) error {
 	case err != nil:
 		return err // The table cannot tell at the moment.
 	case exists:
-		fmt.Println("welcome back,", session.User)
+		log.Print("welcome back, ", session.User)
 	}
 	return nil
 }

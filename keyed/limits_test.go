@@ -91,7 +91,8 @@ func TestFullTableRefusesAndRecovers(t *testing.T) {
 func TestCacheEvictsWhatIsNotUsed(t *testing.T) {
 	run(t, 3, func(t *testing.T, c *cluster) {
 		m := c.Members()[0]
-		const hot, rounds, perRound = 50, 20, 500
+		// A key stays if it is used between any two evictions in its part, of which there are 1,024.
+		const hot, rounds, perRound = 50, 100, 100
 		fill(t, m, hot)
 		for round := range rounds {
 			each(perRound, func(i int) {
