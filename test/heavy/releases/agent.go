@@ -19,6 +19,8 @@ type Agent struct {
 
 	t          *testing.T
 	flags      []string
+	env        []string           // These variables are added to the environment.
+	isKeyless  bool               // If set, the agent does not get the key file.
 	stateHome  string             // If set, the default directory in it replaces the data directory.
 	inNetwork  func(start func()) // calls start in the agent's network namespace
 	events     recorder
@@ -34,8 +36,11 @@ func (a *Agent) Start(v *Version) {
 	}
 	v.prepare(a.t)
 	cmd := exec.Command(v.binary, "agent", "--name", a.Name, "--bind", a.Addr, "--admin", a.Admin(),
-		"--key-file", "key", "--while-input")
-	cmd.Dir, cmd.Env = a.Dir, environment()
+		"--while-input")
+	cmd.Dir, cmd.Env = a.Dir, append(environment(), a.env...)
+	if !a.isKeyless {
+		cmd.Args = append(cmd.Args, "--key-file", "key")
+	}
 	if a.stateHome == "" {
 		cmd.Args = append(cmd.Args, "--data-dir", "data")
 	} else {
