@@ -21,6 +21,8 @@ const (
 	shortestPoll, longestPoll = 5 * time.Millisecond, 500 * time.Millisecond
 	// longestSilence is after how long a host is excluded that answers the node, but not the table.
 	longestSilence = 15 * time.Second
+	// absence is after how long a silent host no longer counts towards the majority.
+	absence = 5 * time.Minute
 )
 
 // A coordinator runs on every host, but polls only on the oldest. Only its goroutine uses it.
@@ -241,13 +243,15 @@ func (c *coordinator) judge(r *round) (hasMajority, isInDoubt bool) {
 	h, isCommitted := c.host, c.committed == c.base.Version
 	nobody := func(plan.Host) bool { return false }
 	isGone := func(host plan.Host) bool { return c.isGone(host, r) }
+	hasMajorityOfRest := c.base.HasMajority(isCommitted, r.hasVoteOf, isGone)
+	// Those that are gone have had no time to exclude such a host, so it has their latest plan.
+	isCurrent := c.base.IsLive(h.self) && h.acceptor.confirmedAge(r.began) < leastSilence
 	switch {
 	case h.mode != strict, c.base.HasMajority(isCommitted, r.hasVoteOf, nobody):
-	case !c.base.HasMajority(isCommitted, r.hasVoteOf, isGone):
+	case isCurrent && (hasMajorityOfRest || c.base.HasAllLiveHosts(r.hasVoteOf, isGone)):
+	case !hasMajorityOfRest:
 		c.unsureSince = time.Time{}
 		return false, false
-	case c.base.IsLive(h.self) && h.acceptor.confirmedAge(r.began) < leastSilence:
-		// Those that are gone have had no time to exclude this host, so it has their latest plan.
 	default:
 		c.unsureSince = cmp.Or(c.unsureSince, r.ended)
 		return r.ended.Sub(c.unsureSince) >= withDrift(hostLease), true
@@ -333,6 +337,8 @@ func (c *coordinator) presenceOf(h plan.Host, r *round) plan.Presence {
 	switch {
 	case c.isGone(h, r):
 		return plan.Gone
+	case silence >= absence:
+		return plan.Absent
 	case silence >= withDrift(hostLease):
 		return plan.Lapsed
 	case silence < withDrift(leastSilence) || (seemsToRun && silence < longestSilence):

@@ -20,7 +20,7 @@ type Session struct {
 	Cart []string
 }
 
-// touch returns a session, and extends it if it exists.
+// touch extends a session and returns it, or nil if it is absent or lost.
 var touch = keyed.Op[Session, time.Duration, *Session]{Name: "touch", Pure: true,
 	Func: func(e *keyed.Entry[Session], ttl time.Duration) (*Session, error) {
 		session, exists := e.Get()

@@ -66,6 +66,13 @@ func (h *host) mayServe(now time.Time) bool {
 	return h.mode != strict || h.acceptor.confirmedAge(now) < hostLease
 }
 
+// isUnconfirmed reports whether no majority has confirmed this host for longer than a founding or
+// a takeover needs. The member list does not show that to a host with an old plan, or with none.
+func (h *host) isUnconfirmed() bool {
+	now := h.now()
+	return !h.mayServe(now) && age(h.acceptor.opened, now) >= hostLease && h.otherShape() == ""
+}
+
 func (h *host) isFull() bool { return h.bytes.Load() >= h.maxBytes }
 
 func (h *host) isOverfull() bool { return h.bytes.Load() > h.maxBytes+h.maxBytes/16 }

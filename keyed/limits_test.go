@@ -93,7 +93,7 @@ func TestCacheEvictsWhatIsNotUsed(t *testing.T) {
 		m := c.Members()[0]
 		// A key stays if it is used between any two evictions in its part, of which there are 1,024.
 		const hot, rounds, perRound = 50, 100, 100
-		fill(t, m, hot)
+		fill(t, m, 2*hot)
 		for round := range rounds {
 			each(perRound, func(i int) {
 				if err := m.Program().Set(t.Context(), longKey(round*perRound+i), i, 0); err != nil {
@@ -102,7 +102,9 @@ func TestCacheEvictsWhatIsNotUsed(t *testing.T) {
 			})
 			takeCensus(t, m, hot)
 		}
-		assert.AtMost(t, "the evicted keys that were in use", takeCensus(t, m, hot).absent, hot/5)
+		hotKept, allKept := takeCensus(t, m, hot).right, takeCensus(t, m, 2*hot).right
+		assert.AtMost(t, "the evicted keys that were in use", hot-hotKept, hot/3) // It is a tenth on average.
+		assert.AtMost(t, "the kept keys that were not", allKept-hotKept, hot/10)
 		for _, m := range c.Members() {
 			assert.AtMost(t, "the bytes of a host", int(m.Program().Stats().Bytes), smallLimit*12/10)
 			assert.AtMost(t, "the bytes that a host keeps at least", smallLimit*6/10, int(m.Program().Stats().Bytes))

@@ -170,7 +170,7 @@ func (m *member) isInMinority() bool {
 	has := func(s standing) func(plan.Host) bool {
 		return func(h plan.Host) bool { return standings[h.Process] == s }
 	}
-	return !current.HasMajority(true, has(seemsPresent), has(provenGone))
+	return !current.HasMajority(true, has(seemsPresent), has(provenGone)) && !current.HasAllLiveHosts(has(seemsPresent), has(provenGone))
 }
 
 // otherShape describes the running hosts that have opened the table differently, or returns "".

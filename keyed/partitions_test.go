@@ -343,3 +343,51 @@ func TestHostThatReturnsAloneSaysWhatItWaitsFor(t *testing.T) {
 		assert.Equal(t, "the keys", takeCensus(t, m[0], 10), census{lost: 10})
 	})
 }
+
+func TestHostThatReturnsMakesAMajorityAfterAnotherHasDied(t *testing.T) {
+	for dead := range long.Pick(1, 2) {
+		run(t, 3, func(t *testing.T, c *cluster) {
+			m := c.Members()
+			fill(t, m[0], 200)
+			m[2].Freeze(30 * time.Second)
+			time.Sleep(15 * time.Second)
+			m[dead].CutPower()
+			awaitWhole(t, c, m[2], 200)
+		})
+	}
+}
+
+func TestHalfOfTheHostsMayRestartBesideADeadHalf(t *testing.T) {
+	run(t, 1, func(t *testing.T, c *cluster) {
+		for _, zone := range []string{"a", "b", "b"} {
+			c.Add().SetZone(zone)
+		}
+		m := c.Members()
+		m[0].SetZone("a")
+		time.Sleep(5 * time.Second)
+		awaitRest(c)
+		fill(t, m[0], 200)
+		m[2].CutPower()
+		m[3].CutPower()
+		awaitRest(c)
+		for _, host := range m[:2] {
+			host.Restart()
+			awaitRest(c)
+		}
+		wantFilled(t, m[0], 200)
+		wantAbsent(t, m[0], "never set")
+	})
+}
+
+func TestNewHostOnAStoppedSideSaysSo(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		c.Members()[0].CutPower()
+		c.Members()[1].CutPower()
+		newcomer := c.Add()
+		c.Await("the newcomer's problem", func() bool {
+			return newcomer.Program().Table != nil && strings.Contains(problemOf(newcomer), "no majority")
+		})
+		_, _, err := newcomer.Program().Get(t.Context(), "key")
+		assert.WantError(t, "Get", err, keyed.ErrNoMajority)
+	})
+}

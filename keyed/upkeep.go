@@ -26,7 +26,6 @@ func randomPause() time.Duration { return rand.N(refillPause) } //nolint:gosec /
 
 func (h *host) keepUp() {
 	var singleSince time.Time
-	opened := h.now()
 	hasLeft := false
 	ticker := time.NewTicker(upkeepInterval)
 	defer ticker.Stop()
@@ -50,9 +49,7 @@ func (h *host) keepUp() {
 		if s.SingleParts == 0 || singleSince.IsZero() {
 			singleSince = now
 		}
-		s.isSingleForLong = now.Sub(singleSince) >= problemTime
-		s.isUnfounded = h.current.Load() == nil && now.Sub(opened) >= problemTime
-		h.component.SetProblem(h.problemOf(s))
+		h.component.SetProblem(h.problemOf(s, now.Sub(singleSince) >= problemTime))
 	}
 }
 
@@ -88,9 +85,6 @@ type survey struct {
 	Stats
 	copies, entries int    // These include second copies and orphans.
 	blockedBy       string // It names an operation whose function has been running for long.
-
-	// Only the upkeep, which sees the time pass, sets these.
-	isSingleForLong, isUnfounded bool
 }
 
 func (h *host) survey() (s survey) {
@@ -143,9 +137,9 @@ func (p *part) addTo(s *survey, now time.Time) {
 }
 
 // problemOf says what is wrong with the table on this host, or returns "".
-func (h *host) problemOf(s survey) string {
+func (h *host) problemOf(s survey, isSingleForLong bool) string {
 	var texts []string
-	if h.isOutvoted.Load() || (s.isUnfounded && h.awaitsFormerHosts()) {
+	if h.isOutvoted.Load() || h.isUnconfirmed() {
 		texts = append(texts, ErrNoMajority.Error())
 	}
 	if other := h.otherShape(); other != "" {
@@ -157,7 +151,7 @@ func (h *host) problemOf(s survey) string {
 	if h.isFull() && h.mode != evicting {
 		texts = append(texts, "this host is full and refuses new keys, so start another one, or raise Config.MaxBytes")
 	}
-	if s.isSingleForLong && h.mode != evicting {
+	if isSingleForLong && h.mode != evicting {
 		texts = append(texts, fmt.Sprintf("%d parts have no second copy, so start another host, or raise Config.MaxBytes", s.SingleParts))
 	}
 	switch s.blockedBy {

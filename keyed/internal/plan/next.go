@@ -21,6 +21,7 @@ const (
 	Quiet                     // It has not, but that is no reason yet to go on without it.
 	Silent                    // It may be excluded.
 	Lapsed                    // Its lease has run out, so it has stopped serving.
+	Absent                    // It has been silent for so long that it no longer counts.
 	Gone                      // Its process has ended or left.
 )
 
@@ -95,7 +96,7 @@ func (p *Plan) Next(facts Facts) (next *Plan, differs bool) {
 func (p *Plan) nextHosts(facts Facts) (hosts []Host) {
 	for _, h := range p.Hosts {
 		fact := facts.Hosts[h.Process]
-		if fact.Presence == Gone || (fact.Presence == Lapsed && h.Seat == Unseated && !p.hasPlaceOn(h.Process)) {
+		if fact.Presence == Gone || (fact.Presence >= Lapsed && h.Seat == Unseated && !p.hasPlaceOn(h.Process)) {
 			continue
 		}
 		switch {
@@ -106,7 +107,7 @@ func (p *Plan) nextHosts(facts Facts) (hosts []Host) {
 			h.ID = fact.ID
 		}
 		if facts.IsCommitted {
-			h.Seat = h.nextSeat()
+			h.Seat = h.nextSeat(fact.Presence == Absent)
 		}
 		hosts = append(hosts, h)
 	}
@@ -117,14 +118,31 @@ func (p *Plan) nextHosts(facts Facts) (hosts []Host) {
 		}
 	}
 	slices.SortFunc(hosts, func(a, b Host) int { return cmp.Compare(a.Process, b.Process) })
+	if facts.IsCommitted {
+		keepLiveMajority(hosts)
+	}
 	return hosts
 }
 
-// nextSeat lets exactly the live hosts count, one committed plan after they have changed.
-func (h Host) nextSeat() Seat {
+// keepLiveMajority retires the excluded hosts at once if they could outvote the live ones, as after
+// one of those has gone.
+func keepLiveMajority(hosts []Host) {
+	nobody := func(Host) bool { return false }
+	if (&Plan{Hosts: hosts}).HasMajority(true, Host.IsLive, nobody) {
+		return
+	}
+	for i, h := range hosts {
+		if h.Seat == Seated && !h.IsLive() {
+			hosts[i].Seat = Retiring
+		}
+	}
+}
+
+// nextSeat returns the seat of a host after a committed plan.
+func (h Host) nextSeat(isAbsent bool) Seat {
 	hasCounted := h.Seat == Seated || h.Seat == Joining
 	switch {
-	case hasCounted && h.IsLive():
+	case hasCounted && !isAbsent:
 		return Seated
 	case hasCounted:
 		return Retiring

@@ -168,3 +168,8 @@ func (p *Plan) HasMajority(isCommitted bool, isPresent, isGone func(Host) bool) 
 	}
 	return holdsWithout(Retiring) && (isCommitted || holdsWithout(Joining))
 }
+
+// HasAllLiveHosts reports whether each live host is present or gone.
+func (p *Plan) HasAllLiveHosts(isPresent, isGone func(Host) bool) bool {
+	return !slices.ContainsFunc(p.Hosts, func(h Host) bool { return h.IsLive() && !isPresent(h) && !isGone(h) })
+}

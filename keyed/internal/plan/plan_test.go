@@ -122,15 +122,24 @@ func TestNewHostsAloneCannotOutvoteTheOldOnes(t *testing.T) {
 	assert.Equal(t, "afterwards", p.HasMajority(true, isNew, nobody), true)
 }
 
-func TestExcludedHostStopsCounting(t *testing.T) {
+func TestExcludedHostCountsUntilItCouldOutvoteTheLiveOnes(t *testing.T) {
+	is := func(process Process) func(Host) bool { return func(h Host) bool { return h.Process == process } }
 	facts := answering(t, 3, 1)
 	facts.Hosts[1] = Fact{Presence: Silent}
 	p := settle(settled(t, 3, 1), facts)
-	is := func(process Process) func(Host) bool { return func(h Host) bool { return h.Process == process } }
-	assert.Equal(t, "a majority after a further host has gone", p.HasMajority(false, is(3), is(2)), true)
-	assert.Equal(t, "the hosts while it may be serving", len(p.Hosts), 3)
+	assert.Equal(t, "a majority of one live host", p.HasMajority(true, is(2), is(0)), false)
+	facts.Hosts[2] = Fact{Presence: Gone}
+	p = settle(p, facts)
+	assert.Equal(t, "a majority of the last live host", p.HasMajority(false, is(3), is(0)), true)
+	assert.Equal(t, "the hosts while the first may be serving", len(p.Hosts), 2)
 	facts.Hosts[1] = Fact{Presence: Lapsed}
-	assert.Equal(t, "the hosts afterwards", len(settle(p, facts).Hosts), 2)
+	assert.Equal(t, "the hosts afterwards", len(settle(p, facts).Hosts), 1)
+}
+
+func TestAbsentHostIsForgotten(t *testing.T) {
+	facts := answering(t, 3, 1)
+	facts.Hosts[1] = Fact{Presence: Absent}
+	assert.Equal(t, "the hosts", len(settle(settled(t, 3, 1), facts).Hosts), 2)
 }
 
 func FuzzRead(f *testing.F) {
