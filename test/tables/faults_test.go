@@ -92,6 +92,9 @@ func (w *world) fault(isHarmless bool) (undo func()) {
 	case !isHarmless && len(w.runningHosts()) >= 4:
 		victims = slices.Compact(append(victims, w.anyHost()))
 	}
+	if isHarmless && 2*len(victims) >= len(w.runningHosts()) {
+		victims = victims[:1] // Half of the hosts may win the tie, without a copy of some parts.
+	}
 	toAll := func(f func(*member)) func() {
 		return func() {
 			for _, m := range victims {
