@@ -43,8 +43,9 @@
 // Members can also talk to each other. [Node.Send] sends a payload to one member, [Node.Broadcast]
 // to all, and [Node.Request] returns an answer. [Node.Receive] returns what other members sent, and a
 // [Topic] keeps the messages of one component apart. A [Node.Map] is a map that all members share, even
-// those that join later. Package presence has a table whose entries vanish with their member, such as the
-// users that are connected to it.
+// those that join later. Package keyed has a sharded table with two copies of each key.
+// Package presence has a table whose entries vanish with their member, such as the users that are
+// connected to it.
 //
 // Members can divide keys, such as the IDs of users, among themselves. How to find a key's owner depends on who asks:
 //

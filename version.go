@@ -13,12 +13,12 @@ import (
 // program takes selkie from a directory.
 //
 // Untagged builds of selkie's own commands have the latest release, followed by the time and hash
-// of their commit, as in "v0.12.0+20270101120000.g1a2b3c4d", or by "+devel" if the build knows no
+// of their commit, as in "v0.13.0+20270101120000.g1a2b3c4d", or by "+devel" if the build knows no
 // commit. "+changes" at the end marks uncommitted changes.
 func Version() string { return version() }
 
 // release is the latest version in CHANGELOG.md. Go knows no release for an untagged build.
-const release = "v0.12.0"
+const release = "v0.13.0"
 
 // packageVersion is set by deploy/package/build and deploy/Dockerfile, which know the commit of a
 // source archive too.

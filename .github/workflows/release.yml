@@ -3,7 +3,7 @@ name: release
 on:
   workflow_dispatch:
     inputs:
-      version: {description: "such as v0.12.0", required: true}
+      version: {description: "such as v0.13.0", required: true}
       maintainer: {description: "of the packages, as Name <address>", required: true}
 permissions: {contents: read}
 jobs:

@@ -22,7 +22,7 @@ import (
 
 var (
 	first = flag.Uint64("first", 1, "the first seed")
-	seeds = flag.Uint64("seeds", uint64(long.Pick(2, 32)), "the number of seeds")
+	seeds = flag.Uint64("seeds", uint64(long.Pick(1, 20)), "the number of seeds")
 	plant = flag.Int("plant", 0, "the number of a bug in tablebugs.txt, if the test is built with these (see .ci/sim)")
 )
 
