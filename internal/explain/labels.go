@@ -33,17 +33,18 @@ func (t *LabelTally) Add(o Offer) {
 	case o.Drained || o.Expected:
 		state = labelResting
 	}
-	for name := range strings.FieldsSeq(o.Labelled) {
+	t.raise(o.Labelled, state)
+	t.raise(o.Withheld, labelLost)
+	t.raise(o.OnlyFor, labelServing)
+}
+
+// raise gives a state to each of some names, which spaces separate, unless it has a better one.
+func (t *LabelTally) raise(names string, state labelState) {
+	for name := range strings.FieldsSeq(names) {
 		if t.labels == nil {
 			t.labels = make(map[string]labelState)
 		}
 		t.labels[name] = max(t.labels[name], state)
-	}
-	for name := range strings.FieldsSeq(o.Withheld) {
-		t.labels[name] = max(t.labels[name], labelLost)
-	}
-	for name := range strings.FieldsSeq(o.OnlyFor) {
-		t.labels[name] = labelServing
 	}
 }
 

@@ -41,3 +41,21 @@ func TestPageGetsWholeTagsAndSearchesSeveralSpellings(t *testing.T) {
 		wantInAnswer(t, s, "overview/maps?name=m"+strings.Repeat("&find=a", 4), "at most 3 times")
 	})
 }
+
+func TestFailureThatReadsLikeAReplicaServesNoLabelThatItsInstanceLacks(t *testing.T) {
+	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
+		t.Helper()
+		s := New(a, Config{})
+		web := nodetest.Web
+		web.Failure = servicetag.WithReplicaMark(servicetag.IdleStandby)
+		assert.Must(t, b.Offer(web))
+		time.Sleep(5 * time.Second)
+		wantInAnswer(t, s, "overview/service?name=web", `"state":"not usable"`)
+		wantInAnswer(t, s, "overview", web.Failure)
+
+		web.Labels = servicetag.ReadLabel
+		assert.Must(t, b.Offer(web))
+		time.Sleep(5 * time.Second)
+		wantInAnswer(t, s, "services/web?all=true", `"only_for":"ro"`)
+	})
+}
