@@ -17,6 +17,9 @@ type explanation string
 
 func (e explanation) Error() string { return string(e) }
 
+// howToStartSeed follows the advice to start a seed. The texts that have it name the seeds before.
+const howToStartSeed = "(for an agent, run 'systemctl start selkie' on the seed's machine, or 'selkie agent' with its settings)"
+
 // explain returns the text for a result of [Tracker.unjoinedBy] or [Machine.Doubt].
 func (r *Tracker) explain(reason status.Reason) string {
 	switch reason {
@@ -39,7 +42,8 @@ func (r *Tracker) explain(reason status.Reason) string {
 	case status.CatchingUp:
 		return "a member has just answered, and its members and maps have not arrived yet"
 	case status.SeedsAreSilent:
-		return r.cfg.Discovery.ExplainSearch() + "; to run alone, start this member without seeds"
+		return r.cfg.Discovery.ExplainSearch() + "; start a seed " + howToStartSeed +
+			"; to run alone, start this member without seeds"
 	case status.MembersAreSilent:
 		return "no member of the saved state has answered; to run alone, remove those members once they are down"
 	case status.SourceIsDown:
@@ -71,7 +75,7 @@ func (r *Tracker) whyNoMaps() string {
 	case !r.machine.HaveSeedsHadTime():
 		return "no seed has answered yet: " + d.ExplainSilence()
 	case r.machine.LacksProof():
-		return d.ExplainSearch() + "; start or correct a seed; " +
+		return d.ExplainSearch() + "; start or correct a seed " + howToStartSeed + "; " +
 			"a new cluster begins on the member that its seeds name first, which needs a lasting data directory; " +
 			"to run alone, start this member without seeds"
 	case r.machine.IsOutnumbered():
@@ -84,7 +88,8 @@ func (r *Tracker) whyNoMaps() string {
 }
 
 func (r *Tracker) explainSilentSeeds() string {
-	return r.cfg.Discovery.ExplainMissingProof() + "; start more of the seeds, or take them off the list"
+	return r.cfg.Discovery.ExplainMissingProof() + "; start more of the seeds " + howToStartSeed +
+		", or take them off the list"
 }
 
 // WhyMapsAreLate returns the text of a problem if the node has been waiting for its maps for a
