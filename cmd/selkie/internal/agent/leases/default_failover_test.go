@@ -52,13 +52,12 @@ func TestDefaultFailoverLeavesTheseHoldersAlone(t *testing.T) {
 		hasServed bool
 		standby   func(b *checkedMachine) // It is nil if nobody waits.
 	}{
-		"failover=off":              {"db.failover=off", true, func(*checkedMachine) {}},
-		"a single machine":          {"", true, nil},
-		"a failure of all machines": {"", true, func(b *checkedMachine) { b.Fails.Store(true) }},
-		"a slow start":              {"", false, func(b *checkedMachine) { b.Fails.Store(true) }},
-		"a slow start with standby": {"db.standby=true", false, func(b *checkedMachine) { b.Fails.Store(true) }},
-		"a drained standby":         {"", true, func(b *checkedMachine) { assert.Must(b.t, b.DrainService("db", "")) }},
-		// An agent of release 0.11 also waits without a word about its health.
+		"failover=off":                {"db.failover=off", true, func(*checkedMachine) {}},
+		"a single machine":            {"", true, nil},
+		"a failure of all machines":   {"", true, func(b *checkedMachine) { b.Fails.Store(true) }},
+		"a slow start":                {"", false, func(b *checkedMachine) { b.Fails.Store(true) }},
+		"a slow start with standby":   {"db.standby=true", false, func(b *checkedMachine) { b.Fails.Store(true) }},
+		"a drained standby":           {"", true, func(b *checkedMachine) { assert.Must(b.t, b.DrainService("db", "")) }},
 		"a standby that says nothing": {"", true, func(b *checkedMachine) { b.configure("true", "db.failover=off") }},
 		"a standby without a check":   {"", true, func(b *checkedMachine) { b.Offer(b.t, "db=5432", "", "") }},
 	} {
