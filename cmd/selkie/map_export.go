@@ -22,13 +22,11 @@ import (
 const maxImported = replica.MaxBytes * 5 / 4
 
 // readExport returns the checked entries of the file that the arguments name, or of standard input.
-func (a *app) readExport(ctx context.Context, args []string) (entries []api.ExportedEntry, err error) {
+func (a *app) readExport(ctx context.Context, args []string) ([]api.ExportedEntry, error) {
 	if len(args) > 0 && args[0] != "-" {
-		entries, err = readExportFile(args[0])
-	} else {
-		entries, err = parseInput(ctx, a, exportInput, len(args) > 0, exportParser("standard input", maxImported))
+		return readExportFile(args[0])
 	}
-	return entries, err
+	return parseInput(ctx, a, exportInput, len(args) > 0, exportParser("standard input", maxImported))
 }
 
 func readExportFile(path string) ([]api.ExportedEntry, error) {
