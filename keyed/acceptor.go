@@ -94,6 +94,7 @@ func (a *acceptor) answer(p *poll) (v vote, hasAccepted bool) {
 	v.accepted = a.accepted.VersionOrZero()
 	v.committed = a.committed.VersionOrZero()
 	v.hasLease = a.confirmedAge(now) < hostLease
+	v.isCurrent = a.confirmedAge(now) < leastSilence
 	v.filled = h.filled()
 	if v.accepted != p.known {
 		v.plan = a.accepted

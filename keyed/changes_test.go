@@ -9,7 +9,9 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/skew"
 	"github.com/selkie-go/selkie/keyed"
+	"github.com/selkie-go/selkie/selkietest"
 )
 
 // This file tests planned changes of the hosts, and the faults that lose nothing.
@@ -221,5 +223,29 @@ func TestHundredHostsShareTheKeys(t *testing.T) {
 		l.wantNoError(t)
 		assert.AtMost(t, "the slowest call", l.slowest, 2*time.Second)
 		wantFilled(t, m[99], keys)
+	})
+}
+
+// A newcomer whose clock is behind counts as the oldest host, and coordinates before it is admitted.
+func TestNewcomerWithASlowClockGoesOnAfterACrash(t *testing.T) {
+	start := func(ctx context.Context, cfg selkie.Config) (p program, err error) {
+		if p.node, err = selkie.Start(ctx, cfg); err != nil {
+			return p, err
+		}
+		behind := map[string]time.Duration{"m1": time.Minute, "m3": time.Hour}[cfg.Name]
+		clock := func() time.Time { return time.Now().Add(-behind) }
+		skew.With(p.node, clock, func() { p.Table, err = keyed.Open(p.node, "counters", keyed.Config[int]{}) })
+		return p, err
+	}
+	selkietest.Run(t, 2, start, func(t *testing.T, c *cluster) {
+		awaitRest(c)
+		fill(t, c.Members()[1], 100)
+		c.Members()[0].Kill()
+		newcomer := c.Add()
+		began := time.Now()
+		wantFilled(t, newcomer, 100)
+		awaitRest(c)
+		assert.AtMost(t, "the takeover", time.Since(began), 3*time.Second)
+		wantAbsent(t, newcomer, "never set")
 	})
 }

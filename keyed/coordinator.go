@@ -245,7 +245,7 @@ func (c *coordinator) judge(r *round) (hasMajority, isInDoubt bool) {
 	isGone := func(host plan.Host) bool { return c.isGone(host, r) }
 	hasMajorityOfRest := c.base.HasMajority(isCommitted, r.hasVoteOf, isGone)
 	// Those that are gone have had no time to exclude such a host, so it has their latest plan.
-	isCurrent := c.base.IsLive(h.self) && h.acceptor.confirmedAge(r.began) < leastSilence
+	isCurrent := slices.ContainsFunc(c.base.Hosts, func(host plan.Host) bool { return host.IsLive() && r.votes[host.Process].isCurrent })
 	switch {
 	case h.mode != strict, c.base.HasMajority(isCommitted, r.hasVoteOf, nobody):
 	case isCurrent && (hasMajorityOfRest || c.base.HasAllLiveHosts(r.hasVoteOf, isGone)):

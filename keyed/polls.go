@@ -52,6 +52,9 @@ type vote struct {
 	committed plan.Version
 	clock     time.Duration
 	hasLease  bool
+	// isCurrent says that a majority has confirmed the host so recently that nobody can have
+	// excluded it since (rule T9).
+	isCurrent bool
 	filled    []plan.Filled // It refers to the committed plan.
 	plan      *plan.Plan    // It is the accepted plan, unless the coordinator has that.
 }
@@ -59,7 +62,7 @@ type vote struct {
 func (v *vote) encode() []byte {
 	b := wire.Buffer(nil).Number(uint64(v.process)).Flag(v.isStranger).Flag(v.hasTable)
 	b = v.committed.Append(v.accepted.Append(v.promised.Append(b)))
-	b = b.Signed(int64(v.clock)).Flag(v.hasLease).Count(len(v.filled))
+	b = b.Signed(int64(v.clock)).Flag(v.hasLease).Flag(v.isCurrent).Count(len(v.filled))
 	for _, f := range v.filled {
 		b = b.Count(f.Part).Number(uint64(f.Host))
 	}
@@ -74,6 +77,7 @@ func readVote(message []byte) (vote, error) {
 	v.committed = plan.ReadVersion(&r)
 	v.clock = time.Duration(r.Signed())
 	v.hasLease = r.Flag()
+	v.isCurrent = r.Flag()
 	for range r.Count() {
 		v.filled = append(v.filled, plan.Filled{Part: r.Below(plan.Parts), Host: plan.Process(r.Number())})
 	}

@@ -17,6 +17,8 @@ func (g *agent) prepareMapsDir(port uint16) error {
 		g.warnIfOutdated()
 		return nil
 	}
+	// TODO: Carry the files "standbys" and "listeners" over too. Without them, a former holder serves
+	// the label ro, and a dead server is listed until its port has had a listener again.
 	former, _ := g.started.DefaultDir() // An agent without a home has saved no maps there.
 	err := savedmaps.Prepare(savedmaps.Start{
 		DataDir:    g.process.DataDir,
