@@ -27,6 +27,14 @@ type Result struct {
 // order. The renewals among them cost much less than separate calls. Each [Grant.ValidFor] counts
 // from just before the call, which returns when the last claim is decided.
 func (g *Group) TryAcquireAll(ctx context.Context, claims []Claim) []Result {
+	// Each attempt lasts for the whole call, so a release during the shared renewal also keeps the
+	// separate call after it from taking the lease again.
+	contexts := make([]context.Context, len(claims))
+	ends := make([]func() (isReleased bool), len(claims))
+	for i, c := range claims {
+		contexts[i], ends[i] = g.attempts.begin(ctx, wire.Request{Lease: c.Lease, Holder: c.Holder})
+	}
+
 	results := make([]Result, len(claims))
 	for _, r := range g.renewTogether(ctx, claims) {
 		results[r.position].Grant = Grant{Token: r.previous.token, ValidFor: r.previous.timing.validity()}
@@ -35,10 +43,17 @@ func (g *Group) TryAcquireAll(ctx context.Context, claims []Claim) []Result {
 	var asking sync.WaitGroup
 	for i, c := range claims {
 		if results[i].Grant.Token == 0 {
-			asking.Go(func() { results[i].Grant, results[i].Err = g.TryAcquireFor(ctx, c.Lease, c.Holder, c.TTL) })
+			asking.Go(func() { results[i].Grant, results[i].Err = g.TryAcquireFor(contexts[i], c.Lease, c.Holder, c.TTL) })
 		}
 	}
 	asking.Wait()
+
+	for i, end := range ends {
+		isReleased := end()
+		if isReleased {
+			results[i] = Result{Err: errReleased}
+		}
+	}
 	return results
 }
 

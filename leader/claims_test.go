@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -58,6 +59,26 @@ func TestClaimLearnsOfItsEvictionBesideOthersThatAreRenewed(t *testing.T) {
 		results := d.TryAcquireAll(t.Context(), claims)
 		assert.WantError(t, "the evicted claim", results[0].Err, ErrEvicted)
 		assert.Equal(t, "the token of the other", results[1].Grant.Token, granted[1])
+	})
+}
+
+func TestReleaseIsNotUndoneByClaimsThatWait(t *testing.T) {
+	t.Parallel()
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		d, claims := w.named("d").group, numberedClaims(3)
+		granted := tokensOf(t, d, claims)
+		time.Sleep(time.Second / 2)
+		tokensOf(t, d, claims[2:]) // The next batch of renewals has to wait.
+		renewal := make(chan []Result, 1)
+		go func() { renewal <- d.TryAcquireAll(t.Context(), claims[:2]) }()
+		synctest.Wait()
+		assert.Must(t, d.Release(t.Context(), "shard0", "program"))
+
+		results := <-renewal
+		assert.WantError(t, "the released claim", results[0].Err, ErrEvicted)
+		assert.Equal(t, "the token of the other", results[1].Grant.Token, granted[1])
+		_, err := d.TryAcquire(t.Context(), "shard0", "next")
+		assert.WantError(t, "the next holder", err, nil)
 	})
 }
 
