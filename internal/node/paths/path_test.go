@@ -125,6 +125,24 @@ func TestADeadMemberCausesFewSearches(t *testing.T) {
 	}
 }
 
+// A full search that the driver never sees would never end, and no other could begin.
+func TestAGuessDoesNotDisplaceAFullSearch(t *testing.T) {
+	d := newDriver(t)
+	d.NoteSilence(d.now)
+	d.NoteStuck(Stuck, d.now)
+	for d.probing.unanswered < cutProbes-1 {
+		d.now = max(d.now, d.Due())
+		d.Next(d.now, true)
+	}
+	d.now = d.Due()
+	d.NoteStreamProbe(false, d.now) // This asks for a full search just as the guess is due.
+
+	relay := member(t, 2, 1)
+	d.run(network{}, 100, time.Second)
+	d.run(network{relay: relay}, 100, 10*time.Second)
+	assert.Equal(t, "the relay", d.Relay(), relay)
+}
+
 func TestAResetLeavesNothingToTheNextProcess(t *testing.T) {
 	d := newDriver(t)
 	d.run(network{largestDatagram: 1200, relay: member(t, 2, 1)}, 1300, 5*time.Second)

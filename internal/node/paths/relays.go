@@ -42,8 +42,12 @@ const (
 func (p *Path) Relay() swim.ID { return p.relays.via }
 
 // guessRelay asks only the likeliest relay, which is enough for most cuts. A full search may begin
-// while it waits.
-func (p *Path) guessRelay() { p.pending.Search = Search{Relays: 1, Timeout: 8 * p.pause} }
+// while it waits. One that the driver has yet to begin stays, because no other can until it ends.
+func (p *Path) guessRelay() {
+	if p.pending.Search == (Search{}) {
+		p.pending.Search = Search{Relays: 1, Timeout: 8 * p.pause}
+	}
+}
 
 // searchRelay begins a full search, unless there was one a moment ago. A search carries no calls, so
 // a dead member causes little work for others.
