@@ -121,6 +121,11 @@ func (c *Cluster[P]) Add() *Member[P] {
 
 // Members returns all members, running or not. Their names are m1, m2 and so on, in this order.
 func (c *Cluster[P]) Members() []*Member[P] {
+	return slices.DeleteFunc(c.machines(), func(m *Member[P]) bool { return m.current() == nil })
+}
+
+// machines is like Members, but includes a member whose first process does not exist yet.
+func (c *Cluster[P]) machines() []*Member[P] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.members)

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -272,5 +273,28 @@ func TestTenQuietMinutesChangeNothing(t *testing.T) {
 		before := slices.Collect(first.Members())
 		time.Sleep(10 * time.Minute)
 		assert.Equal(t, "the members", slices.Collect(first.Members()), before)
+	})
+}
+
+func TestAnotherGoroutineCanUseAMemberAsSoonAsItIsListed(t *testing.T) {
+	selkietest.Run(t, 1, selkie.Start, func(t *testing.T, c *nodes) {
+		for size := 2; size <= 5; size++ {
+			var workload sync.WaitGroup
+			var isLooking atomic.Bool
+			workload.Go(func() {
+				for len(c.Members()) < size {
+					isLooking.Store(true)
+					runtime.Gosched()
+				}
+				if c.Members()[size-1].Node() == nil {
+					t.Error("the new member has no node")
+				}
+			})
+			for !isLooking.Load() {
+				runtime.Gosched()
+			}
+			c.Add()
+			workload.Wait()
+		}
 	})
 }

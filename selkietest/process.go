@@ -65,7 +65,7 @@ func (m *Member[P]) config(machine *Machine) selkie.Config {
 	if m.zone != "" {
 		cfg.Tags[zoneTag] = m.zone
 	}
-	for _, seed := range m.cluster.Members() {
+	for _, seed := range m.cluster.machines() {
 		cfg.Seeds = append(cfg.Seeds, seed.nodeAddr().String())
 	}
 	return cfg
