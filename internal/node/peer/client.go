@@ -201,9 +201,6 @@ func (r *Client) IntroductionDatagram(to swim.ID) ([]byte, error) {
 	return r.datagrams.Wrap(to, link.ChannelProtocol, packet), nil
 }
 
-// MaxBody returns the maximum size in bytes of a message body that fits into a datagram.
-func (r *Client) MaxBody() int { return r.core.Config().MaxPacket - link.MaxHeader }
-
 // MaxRequestHead is the maximum size in bytes of a request's header: its number and the sender's
 // introduction.
 const MaxRequestHead = 8 + 1 + 128
