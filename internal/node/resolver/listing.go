@@ -14,7 +14,7 @@ type listing struct {
 	number    uint64 // The listings of a node are numbered from 1.
 	index     *serviceIndex
 	judgement catalog.Judgement
-	sets      sync.Map // It maps the name of a service to a func() EndpointSet.
+	sets      sync.Map // It maps the name of a service to a func() Set.
 }
 
 // renewListing returns previous if it is still current, and otherwise a new listing for index.
