@@ -87,7 +87,7 @@ const seedTime = 5 * time.Second
 // RelateToSeed carries out the choice if the maps of a seed that is a member are unrelated to ours.
 func (j *Judge) RelateToSeed(ctx context.Context, seed swim.ID, choice Choice) error {
 	maps, at := j.cfg.Maps, seed.Addr().AddrPort()
-	if j.cfg.Loop.Wire().Foreign() || maps.Identity().Stage() == replica.Open {
+	if j.cfg.Loop.Wire().Foreign() || maps.Identity().WelcomesAll() {
 		return nil
 	}
 	asking, cancel := context.WithTimeout(ctx, seedTime)

@@ -264,9 +264,6 @@ func experimentOnAnotherPort(d *day) {
 	d.start(first)
 	d.awaitMembers(first)
 	d.set(first, "rate", "5")
-	// For ten seconds, a new cluster merges with any maps (rule K1 of replication). A restart ends
-	// that time on a machine of any speed.
-	d.restart(first)
 
 	d.start(bySeed)
 	d.overcome(bySeed, waitUntilReady, takeMaps)
