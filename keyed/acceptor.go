@@ -96,6 +96,7 @@ func (a *acceptor) answer(p *poll) (v vote, hasAccepted bool) {
 	v.hasLease = a.confirmedAge(now) < hostLease
 	v.isCurrent = a.confirmedAge(now) < leastSilence
 	v.filled = h.filled()
+	v.gone = h.goneOf(a.accepted)
 	if v.accepted != p.known {
 		v.plan = a.accepted
 	}

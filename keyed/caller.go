@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/keyed/internal/plan"
 	"github.com/selkie-go/selkie/keyed/internal/store"
-	"github.com/selkie-go/selkie/keyed/internal/wire"
 )
 
 // This file takes a call to the server of its part. Hosts never pass a call on.
@@ -21,8 +20,6 @@ const (
 	longestCall = 30 * time.Second
 	// The pause between two attempts doubles, but ends when a plan or a host changes.
 	shortestPause, longestPause = time.Millisecond, 100 * time.Millisecond
-	// fetchTime is how long a client waits for one host's plan.
-	fetchTime = 2 * time.Second
 )
 
 // A repetition says what a call does after an attempt whose outcome it does not know.
@@ -37,12 +34,14 @@ const (
 // A caller makes the calls of one member.
 type caller struct {
 	*member
-	host     *host // It is nil in a client.
-	numbers  [plan.Parts]callNumbers
-	fetching chan struct{} // It has a value while a client asks for the plan.
+	host    *host // It is nil in a client.
+	numbers [plan.Parts]callNumbers
+	fetcher fetcher
 }
 
-func newCaller(m *member) *caller { return &caller{member: m, fetching: make(chan struct{}, 1)} }
+func newCaller(m *member) *caller {
+	return &caller{member: m, fetcher: fetcher{turn: make(chan struct{}, 1)}}
+}
 
 // callNumbers has the numbers of the open calls to one part.
 type callNumbers struct {
@@ -105,7 +104,7 @@ func (c *caller) call(ctx context.Context, request *call, then repetition) ([]by
 	}
 	so := progress{then: then}
 	for pause := shortestPause; ctx.Err() == nil && c.ctx.Err() == nil; pause = min(2*pause, longestPause) {
-		current := c.current.Load()
+		current := c.planFor(ctx, request.part)
 		if current != nil {
 			server, _ := current.Host(current.Places[request.part].Server())
 			if answer, isOver, err := c.attempt(ctx, server, request, &so); isOver {
@@ -113,7 +112,7 @@ func (c *caller) call(ctx context.Context, request *call, then repetition) ([]by
 			}
 		}
 		changed := c.routesChanged.next()
-		isLatest := c.host != nil || c.fetchPlan(ctx, current)
+		isLatest := c.host != nil || c.current.Load() != current || c.fetchPlan(ctx)
 		if isLatest && c.current.Load() == current && c.isInMinority() {
 			return nil, so.failure(ErrNoMajority)
 		}
@@ -235,42 +234,4 @@ func (c *caller) whyUnanswered() error {
 		return errors.New("no member hosts the table")
 	}
 	return errors.New("the hosts have not agreed on the table yet, which needs more than half of them")
-}
-
-// fetchPlan asks any host for its plan, unless the client has got another one than stale meanwhile.
-// It reports whether no later plan than the client's is within reach.
-func (c *caller) fetchPlan(ctx context.Context, stale *plan.Plan) (isLatest bool) {
-	select {
-	case c.fetching <- struct{}{}:
-		defer func() { <-c.fetching }()
-	case <-ctx.Done():
-		return false
-	}
-	source, isThere := c.anyHost()
-	if c.current.Load() != stale || !isThere {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTime)
-	defer cancel()
-	outcome, answer := c.send(ctx, source, &call{op: opPlan, payload: stale.VersionOrZero().Append(nil)})
-	r := wire.NewReader(answer)
-	if fetched := plan.Read(&r); outcome == statusDone && fetched != nil {
-		_ = c.component.SetMark(witnessMark) // Without room for it, only a loss of all hosts goes unreported.
-		c.current.Store(fetched)
-		c.routesChanged.notify()
-	}
-	return outcome == statusDone
-}
-
-// anyHost returns a running host at random, and one that is not suspected if it can.
-func (c *caller) anyHost() (chosen plan.Process, isThere bool) {
-	for process, host := range c.marked.Load().ours {
-		if host.State == selkie.Alive {
-			return process, true
-		}
-		if isRunning(host.Member) {
-			chosen, isThere = process, true
-		}
-	}
-	return chosen, isThere
 }

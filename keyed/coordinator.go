@@ -261,7 +261,7 @@ func (c *coordinator) judge(r *round) (hasMajority, isInDoubt bool) {
 }
 
 func (c *coordinator) isGone(h plan.Host, r *round) bool {
-	return !r.hasVoteOf(h) && (c.host.isGone(h) || r.showsSuccessorOf(h))
+	return !r.hasVoteOf(h) && (c.host.isGone(h) || slices.Contains(r.gone, h.Process) || r.showsSuccessorOf(h))
 }
 
 // note records a round in which a majority has followed the ballot.

@@ -42,7 +42,7 @@ func (m *member) countHosts() (running, silent, ended int) {
 		switch {
 		case isRunning(host.Member):
 			running++
-		case host.State == selkie.Left || host.Gone():
+		case hasEnded(host.Member):
 			ended++
 		default:
 			silent++

@@ -86,10 +86,13 @@ type markedMember struct {
 // isRunning reports whether the member is neither down, nor gone, nor has left.
 func isRunning(m selkie.Member) bool { return m.State.Active() && !m.Gone() }
 
+func hasEnded(m selkie.Member) bool { return m.State == selkie.Left || m.Gone() }
+
 // marks are the marked members at one moment.
 type marks struct {
 	ours   map[plan.Process]markedMember // These have our shape.
 	others []markedMember
+	ended  []plan.Process // These of ours have left or are gone.
 }
 
 func (m *member) readMarks() {
@@ -103,6 +106,11 @@ func (m *member) readMarks() {
 			all.ours[announced.process] = markedMember{listed, announced}
 		default:
 			all.others = append(all.others, markedMember{listed, announced})
+		}
+	}
+	for process, host := range all.ours {
+		if hasEnded(host.Member) {
+			all.ended = append(all.ended, process)
 		}
 	}
 	m.marked.Store(all)
@@ -131,7 +139,7 @@ func (m *member) locate(process plan.Process) (_ selkie.ID, isThere bool) {
 type standing uint8
 
 const (
-	seemsPresent standing = iota // It runs, or another process does at its address.
+	seemsPresent standing = iota // It runs, another process does at its address, or nothing is known.
 	seemsSilent
 	provenGone // Its process has provably ended, has left, or was removed.
 )
@@ -143,11 +151,11 @@ func (m *member) standingOf(h plan.Host) standing {
 		listed, isListed = m.node.Member(h.ID.Addr().AddrPort())
 	}
 	announced, isHost := parseMark(listed.Mark(m.name))
-	hasEnded := listed.State == selkie.Left || listed.Gone() || (isHost && announced.process != h.Process)
+	isReplaced := isHost && announced.process != h.Process
 	switch {
 	case !isListed:
-		return seemsSilent
-	case hasEnded && listed.ID.Generation() >= h.ID.Generation():
+		return seemsPresent
+	case (hasEnded(listed) || isReplaced) && listed.ID.Generation() >= h.ID.Generation():
 		return provenGone
 	case listed.State.Active():
 		return seemsPresent
@@ -156,6 +164,16 @@ func (m *member) standingOf(h plan.Host) standing {
 }
 
 func (m *member) isGone(h plan.Host) bool { return m.standingOf(h) == provenGone }
+
+// goneOf returns the hosts of a plan, which may be nil, that are listed as left or gone.
+func (m *member) goneOf(p *plan.Plan) (gone []plan.Process) {
+	for _, process := range m.marked.Load().ended {
+		if h, isListed := p.Host(process); isListed && m.isGone(h) {
+			gone = append(gone, process)
+		}
+	}
+	return gone
+}
 
 // isInMinority reports whether the member list shows that this side of a partition may not serve.
 func (m *member) isInMinority() bool {

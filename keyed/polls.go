@@ -55,8 +55,9 @@ type vote struct {
 	// isCurrent says that a majority has confirmed the host so recently that nobody can have
 	// excluded it since (rule T9).
 	isCurrent bool
-	filled    []plan.Filled // It refers to the committed plan.
-	plan      *plan.Plan    // It is the accepted plan, unless the coordinator has that.
+	filled    []plan.Filled  // It refers to the committed plan.
+	gone      []plan.Process // The member list of a new coordinator may lack these hosts.
+	plan      *plan.Plan     // It is the accepted plan, unless the coordinator has that.
 }
 
 func (v *vote) encode() []byte {
@@ -65,6 +66,10 @@ func (v *vote) encode() []byte {
 	b = b.Signed(int64(v.clock)).Flag(v.hasLease).Flag(v.isCurrent).Count(len(v.filled))
 	for _, f := range v.filled {
 		b = b.Count(f.Part).Number(uint64(f.Host))
+	}
+	b = b.Count(len(v.gone))
+	for _, process := range v.gone {
+		b = b.Number(uint64(process))
 	}
 	return v.plan.Append(b)
 }
@@ -80,6 +85,9 @@ func readVote(message []byte) (vote, error) {
 	v.isCurrent = r.Flag()
 	for range r.Count() {
 		v.filled = append(v.filled, plan.Filled{Part: r.Below(plan.Parts), Host: plan.Process(r.Number())})
+	}
+	for range r.Count() {
+		v.gone = append(v.gone, plan.Process(r.Number()))
 	}
 	v.plan = plan.Read(&r)
 	return v, r.Err()

@@ -22,6 +22,7 @@ type round struct {
 	ids          map[plan.Process]selkie.ID
 	rival        plan.Ballot // It is the highest ballot for which a host has refused ours, or zero.
 	strangers    []vote
+	gone         []plan.Process // Some voter knows that these hosts are gone.
 	// occupants has the host that has answered at an identity, or zero if the member there has not
 	// opened the table.
 	occupants map[selkie.ID]plan.Process
@@ -109,6 +110,7 @@ func (r *round) add(o outcome, ballot plan.Ballot) {
 	default:
 		r.votes[v.process] = v
 		r.ids[v.process] = o.id
+		r.gone = append(r.gone, v.gone...)
 	}
 	r.occupants[o.id] = v.process
 }
