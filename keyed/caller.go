@@ -222,7 +222,7 @@ func (c *caller) hasOwnTable() bool {
 func (c *caller) whyUnanswered() error {
 	running, _, _ := c.countHosts()
 	switch err := c.node.KnowsCluster(); {
-	case err == nil && c.host != nil && c.host.isUnconfirmed():
+	case err == nil && c.host != nil && c.host.isUnconfirmed(), running > 0 && c.fetcher.hasMetMinority.Load():
 		return ErrNoMajority
 	case running > 0 && c.current.Load() != nil:
 		return errors.New("the key's owner has not answered")

@@ -243,13 +243,14 @@ func (c *coordinator) judge(r *round) (hasMajority, isInDoubt bool) {
 	h, isCommitted := c.host, c.committed == c.base.Version
 	nobody := func(plan.Host) bool { return false }
 	isGone := func(host plan.Host) bool { return c.isGone(host, r) }
-	hasMajorityOfRest := c.base.HasMajority(isCommitted, r.hasVoteOf, isGone)
+	isSilent := func(host plan.Host) bool { return !r.hasVoteOf(host) && !isGone(host) }
 	// Those that are gone have had no time to exclude such a host, so it has their latest plan.
 	isCurrent := slices.ContainsFunc(c.base.Hosts, func(host plan.Host) bool { return host.IsLive() && r.votes[host.Process].isCurrent })
 	switch {
 	case h.mode != strict, c.base.HasMajority(isCommitted, r.hasVoteOf, nobody):
-	case isCurrent && (hasMajorityOfRest || c.base.HasAllLiveHosts(r.hasVoteOf, isGone)):
-	case !hasMajorityOfRest:
+	case isCurrent && (c.base.HasMajority(isCommitted, r.hasVoteOf, isGone) || c.base.HasAllLiveHosts(r.hasVoteOf, isGone)):
+	case slices.ContainsFunc(c.base.Hosts, isSilent):
+		// It may be serving under a later plan that it has made with those that are gone.
 		c.unsureSince = time.Time{}
 		return false, false
 	default:

@@ -20,6 +20,8 @@ type fetcher struct {
 	turn     chan struct{} // It has a value while a question is on its way.
 	begun    atomic.Uint64 // It counts the questions.
 	isLatest bool          // It is the result of the latest one. The turn guards it.
+	// hasMetMinority says that the host which has answered last lacks a majority.
+	hasMetMinority atomic.Bool
 }
 
 // fetchPlan returns after a question for the plan that has begun after the call. It reports whether
@@ -47,13 +49,16 @@ func (c *caller) askForPlan(ctx context.Context) (isLatest bool) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTime)
 	defer cancel()
 	outcome, answer := c.send(ctx, source, &call{op: opPlan, payload: c.current.Load().VersionOrZero().Append(nil)})
+	if outcome != statusInterrupted {
+		c.fetcher.hasMetMinority.Store(outcome == statusMinority)
+	}
 	r := wire.NewReader(answer)
 	if fetched := plan.Read(&r); outcome == statusDone && fetched != nil {
 		_ = c.component.SetMark(witnessMark) // Without room for it, only a loss of all hosts goes unreported.
 		c.current.Store(fetched)
 		c.routesChanged.notify()
 	}
-	return outcome == statusDone
+	return outcome == statusDone || outcome == statusMinority
 }
 
 // anyHost returns a running host at random, and one that is neither suspected nor leaving if it can.

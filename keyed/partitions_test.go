@@ -391,3 +391,38 @@ func TestNewHostOnAStoppedSideSaysSo(t *testing.T) {
 		assert.WantError(t, "Get", err, keyed.ErrNoMajority)
 	})
 }
+
+// The oldest host learns from the client that the second has left, and would win the tie of the rest.
+func TestExcludedHostDoesNotServeBesideASilentOne(t *testing.T) {
+	run(t, 2, func(t *testing.T, c *cluster) {
+		client, excluded, leaver, last := c.Members()[0], c.Members()[1], c.Add(), c.Add()
+		awaitRest(c)
+		c.Partition(excluded)
+		c.AwaitAgreement()
+		leaver.Stop()
+		time.Sleep(5 * time.Second)
+		c.Heal()
+		c.Partition(last)
+		time.Sleep(time.Minute)
+		fill(t, last, 10)
+		for _, m := range []*member{excluded, client} {
+			assert.WantError(t, "Set at "+m.Name(), m.Program().Set(t.Context(), keyOf(0), -1, 0), keyed.ErrNoMajority)
+		}
+		c.Heal()
+		awaitWhole(t, c, excluded, 10)
+	}, asClients("m1"))
+}
+
+func TestClientOfHostsWithoutAPlanIsToldOfTheMajority(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		m := c.Members()
+		fill(t, m[2], 10)
+		m[0].CutPower()
+		m[1].Kill()
+		m[1].Restart()
+		time.Sleep(time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		assert.WantError(t, "Set", m[2].Program().Set(ctx, "key", 1, 0), keyed.ErrNoMajority)
+	}, asClients("m3"))
+}

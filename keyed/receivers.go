@@ -51,10 +51,12 @@ func (h *host) receiveCalls() {
 func (h *host) planFor(version []byte) []byte {
 	r := wire.NewReader(version)
 	current := h.current.Load()
-	if current == nil {
+	switch {
+	case h.isUnconfirmed():
+		return reply(statusMinority, nil)
+	case current == nil:
 		return reply(statusElsewhere, nil)
-	}
-	if current.Version == plan.ReadVersion(&r) {
+	case current.Version == plan.ReadVersion(&r):
 		current = nil
 	}
 	return reply(statusDone, current.Append(nil))
