@@ -42,7 +42,7 @@ func (s *offerStep) encode() []byte {
 func readOfferStep(payload []byte) (offerStep, error) {
 	r := wire.NewReader(payload)
 	s := offerStep{from: plan.Process(r.Number()), term: plan.Term(r.Number()), history: store.ReadHistory(&r)}
-	s.size = r.Below(2 * maxPartBytes)
+	s.size = r.Below(maxSnapshot)
 	s.offset = r.Below(s.size + 1)
 	s.chunk = r.Rest()
 	return s, r.Err()

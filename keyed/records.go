@@ -22,6 +22,9 @@ const (
 // chunkBytes is the most that one record has of a snapshot.
 const chunkBytes = 64 << 10
 
+// maxSnapshot leaves room for the receipts of the largest part, and fits into an int of 32 bits.
+const maxSnapshot = maxPartBytes + maxPartBytes/2
+
 // A record is one message about one part.
 type record struct {
 	part int
@@ -104,7 +107,7 @@ func (p *part) take(from plan.Process, r record, now store.Instant) bool {
 	case recordResume:
 		return p.resume(store.ReadDot(&body))
 	case recordBegin:
-		return p.beginSnapshot(body.Below(2 * maxPartBytes))
+		return p.beginSnapshot(body.Below(maxSnapshot))
 	case recordChunk:
 		return p.takeChunk(r.body)
 	default:
