@@ -60,7 +60,7 @@ func TestPlannedChangesFailNoCall(t *testing.T) {
 				awaitRest(c)
 				l.stop(t)
 				l.wantNoError(t)
-				assert.AtMost(t, "the slowest call", l.slowest, 250*time.Millisecond)
+				assert.AtMost(t, "the slowest call", l.slowest, 150*time.Millisecond)
 				wantFilled(t, client, 1000)
 			}, asClients("m1"), withOps(impure))
 		})

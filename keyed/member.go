@@ -131,8 +131,13 @@ func (m *member) concerns(changed selkie.Member) bool {
 
 // locate returns the identity of a host, unless it is known not to run.
 func (m *member) locate(process plan.Process) (_ selkie.ID, isThere bool) {
-	host, isListed := m.marked.Load().ours[process]
-	return host.ID, isListed && isRunning(host.Member)
+	if host, isMarked := m.marked.Load().ours[process]; isMarked {
+		return host.ID, isRunning(host.Member)
+	}
+	// The plan may name a host before its mark has arrived.
+	h, isPlanned := m.current.Load().Host(process)
+	listed, isListed := m.node.Member(h.ID.Addr().AddrPort())
+	return h.ID, isPlanned && isListed && listed.ID == h.ID && isRunning(listed)
 }
 
 // A standing is what the member list says about a host of a plan.
