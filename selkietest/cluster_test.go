@@ -214,6 +214,29 @@ func TestFrozenMemberNeitherAnswersNorNoticesAnything(t *testing.T) {
 	})
 }
 
+func TestFreezeCoversLaterPortsAndIsNeverShortened(t *testing.T) {
+	start := func(ctx context.Context, cfg selkie.Config) (*selkietest.Machine, error) {
+		_, err := selkie.Start(ctx, cfg)
+		return selkietest.MachineOf(ctx), err
+	}
+	selkietest.Run(t, 1, start, func(t *testing.T, c *selkietest.Cluster[*selkietest.Machine]) {
+		m, began := c.Members()[0], time.Now()
+		m.Freeze(10 * time.Second)
+		m.Freeze(time.Second)
+		listener, err := m.Program().Listen(80)
+		assert.Must(t, err)
+		conn, err := c.Client().DialContext(t.Context(), "tcp", "m1:80")
+		assert.Must(t, err)
+		_, err = conn.Write([]byte{1})
+		assert.Must(t, err)
+		served, err := listener.Accept()
+		assert.Must(t, err)
+		_, err = served.Read(make([]byte, 1))
+		assert.Must(t, err)
+		assert.AtMost(t, "the freeze", 10*time.Second, time.Since(began))
+	})
+}
+
 // A mutex that the node holds while it waits for its loop would stop the virtual clock for good.
 func TestConcurrentCallsOfAFrozenNodeReturnAfterwards(t *testing.T) {
 	selkietest.Run(t, 2, startEcho, func(t *testing.T, c *nodes) {

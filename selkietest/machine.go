@@ -30,6 +30,7 @@ type Machine struct {
 	zone    string
 	sockets []*simnet.Socket
 	isDead  bool
+	thaws   time.Time // The latest freeze ends then.
 }
 
 type machineKey struct{}
@@ -67,6 +68,9 @@ func (m *Machine) open(port uint16) *simnet.Socket {
 		return nil
 	}
 	host.SetZone(m.zone)
+	if left := time.Until(m.thaws); left > 0 {
+		host.Freeze(left)
+	}
 	m.sockets = append(m.sockets, socket)
 	return socket
 }
@@ -112,6 +116,9 @@ func (m *Machine) setZone(zone string) {
 }
 
 func (m *Machine) freeze(d time.Duration) {
+	m.mu.Lock()
+	m.thaws = time.Now().Add(d)
+	m.mu.Unlock()
 	m.eachSocket(func(s *simnet.Socket) { s.Host().Freeze(d) })
 }
 

@@ -141,6 +141,9 @@ func (m *Member[P]) Freeze(d time.Duration) {
 	m.wantAlive("freeze")
 	p := m.awaitStart()
 	m.cluster.Logf("%s freezes for %v", m.name, d)
+	if d <= p.frozenFor() {
+		return
+	}
 	p.thaws.Store(new(time.Now().Add(d)))
 	p.machine.freeze(d)
 	m.cluster.workers.Go(p.holdLoop)
