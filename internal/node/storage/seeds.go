@@ -16,6 +16,12 @@ type Seeds struct {
 	HasSources bool
 }
 
+// mayNameOthersThan reports whether any seed is more than the node's own address.
+func (s Seeds) mayNameOthersThan(self netip.AddrPort) bool {
+	isOther := func(seed string) bool { return seed != self.String() && seed != self.Addr().String() }
+	return s.HasSources || slices.ContainsFunc(s.Fixed, isOther)
+}
+
 // names returns the value of [statefile.State.Seeds].
 func (s Seeds) names() []string {
 	if s.HasSources {
