@@ -39,7 +39,7 @@ func (l *line) routeFor(c *call) *route {
 	fits := l.fits(c) && c.stage != fetching
 	way := l.path.Way(fits)
 	switch pipe := l.pipes.route; {
-	case way == paths.Detour && c.size() <= detourRoom:
+	case way == paths.Detour && c.size() <= detourRoom, l.isAnswerOnDetour(c):
 		return l.openDetour()
 	case c.stage == fetching:
 		return nil
@@ -51,6 +51,13 @@ func (l *line) routeFor(c *call) *route {
 		return &l.datagrams
 	}
 	return nil
+}
+
+// isAnswerOnDetour reports whether a call has asked for its large answer on a detour that still
+// works. Asking on a direct way too would have the answer sent twice.
+func (l *line) isAnswerOnDetour(c *call) bool {
+	isOnDetour := c.route != nil && c.route == l.detour && l.path.Relay() != swim.ID{}
+	return c.stage == fetching && isOnDetour && l.cfg.MaxMessage < detourRoom
 }
 
 // smallRoute returns the route for a small frame that cannot wait for a stream.
