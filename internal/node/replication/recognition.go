@@ -44,7 +44,12 @@ func (m *Maps) KeepsFormerMembers() bool {
 // recognize relates our copy to that of a member if a fact shows that they are of one cluster. After
 // an error, that is not known yet. If the context ends first, the comparison goes on.
 func (m *Maps) recognize(ctx context.Context, id swim.ID, theirs replica.Identity) error {
+	isCompanion := m.companions.meet(id)
 	if !m.Status().identity.IsUnrelated(theirs) {
+		return nil
+	}
+	if isCompanion && theirs.WasShared() {
+		m.Unite(theirs)
 		return nil
 	}
 	var relation replica.Relation
