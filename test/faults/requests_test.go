@@ -124,7 +124,8 @@ func (c *cluster) serve(p *process, topic string, m selkie.Message) {
 		c.fail(r.String(), "is served %v after its caller gave up", late)
 	}
 	mostError := c.transit()
-	if c.maySuspect.Load() && c.isLarge() { // The flood waits in the buffers of 49 sockets, for a time that nobody can see.
+	// A flood waits in the buffers of a connection or of 49 sockets, for a time that nobody can see.
+	if c.maySuspect.Load() && (c.isLarge() || !c.transport.hasUDP()) {
 		mostError = max(mostError, r.timeout-time.Until(r.deadline))
 	}
 	if seen, ok := m.Deadline(); c.isCalm.Load() && (!ok || seen.Sub(r.deadline).Abs() > mostError) {
