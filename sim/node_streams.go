@@ -121,9 +121,7 @@ func (e *streamEnd) breakOff() {
 func (n *Node) streamEnded(e *streamEnd, broken bool) {
 	if broken && e.open {
 		n.world.oracle.coverage.hit(coverStreamBroken)
-		if !e.other.open {
-			n.world.reporter.noteAbandonedStream(e.other.n)
-		}
+		n.world.reporter.noteBrokenStream(n, e.other.n, !e.other.open)
 		n.seen.knowsOfAnEnd = true
 		n.handleStream(e.with, swim.StreamBroken)
 	}
