@@ -33,14 +33,26 @@ type member struct {
 	routesChanged notifier                  // It covers the hosts and the plan.
 }
 
+var (
+	firstOpening = rand.Uint64() //nolint:gosec // It is no secret.
+	openings     atomic.Uint64
+)
+
+// newProcess returns a number that begins with the time. Its rest is random among programs, and
+// never repeats within one, whose nodes may all start at one moment of virtual time.
+func newProcess(now time.Time) plan.Process {
+	const restBits, oddStep = 20, 648_055
+	rest := (firstOpening + oddStep*openings.Add(1)) % (1 << restBits)
+	return plan.Process(now.UnixMilli())<<restBits | plan.Process(rest)
+}
+
 func join(node *selkie.Node, name string, r *rules) (*member, error) {
 	component, err := node.NewComponent(name)
 	if err != nil {
 		return nil, err
 	}
-	const randomBits = 20
 	now := skew.ClockOf(node)
-	self := plan.Process(now().UnixMilli())<<randomBits | plan.Process(rand.Uint32N(1<<randomBits)) //nolint:gosec // It is no secret.
+	self := newProcess(now())
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &member{rules: r, node: node, component: component, name: name, self: self, now: now, ctx: ctx, calls: node.Topic(name + "/calls")}
 	m.readMarks()
