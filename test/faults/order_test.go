@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,7 +30,7 @@ func (c *cluster) orderedWrites() {
 	}
 	c.repairs.clear()
 	writer := c.anyProcess()
-	s := series{prefix: fmt.Sprint("ordered", len(c.maps.writes), "-")}
+	s := series{prefix: fmt.Sprint("ordered", len(c.maps.writes), "-"), began: time.Now()}
 	var pauses []time.Duration
 	for range 20 {
 		s.sizes = append(s.sizes, pick(c.rand, 20, 100, 100, 900, 4000, 60_000))
@@ -50,6 +51,7 @@ func (c *cluster) orderedWrites() {
 // A series is a sequence of writes to numbered keys.
 type series struct {
 	prefix string
+	began  time.Time
 	sizes  []int // These are the sizes of the values in bytes.
 }
 
@@ -69,8 +71,15 @@ func (s series) mayBeOvertaken(number int) bool {
 	return s.sizes[number] <= packetSize && repeated > packetSize
 }
 
+// mayBypass reports whether the write after another may have bypassed a slow relay. That happens
+// after a second, and leaves the parcels with a large value to the relay.
+func (s series) mayBypass(number int) bool {
+	const bulkySize = 20 << 10
+	return time.Since(s.began) >= time.Second && slices.Max(s.sizes[:number+1]) > bulkySize
+}
+
 // checkOrder fails the run if a reader has a key of a series without the one before it. Rule W11
-// has two exceptions: a repair, and the writer's change from direct calls to relays.
+// has three exceptions: a repair, the writer's change from direct calls to relays, and a bypass.
 func (c *cluster) checkOrder(ctx context.Context, reader *process, s series) {
 	m := reader.Map(plainMap)
 	for e := range m.Watch(ctx) {
@@ -80,7 +89,7 @@ func (c *cluster) checkOrder(ctx context.Context, reader *process, s series) {
 			continue
 		}
 		_, hasPrevious := m.Get(s.key(number - 1))
-		isExcused := c.repairs.involves(reader) || c.isRelayed && s.mayBeOvertaken(number-1)
+		isExcused := c.repairs.involves(reader) || c.isRelayed && (s.mayBeOvertaken(number-1) || s.mayBypass(number-1))
 		if !hasPrevious && !isExcused {
 			c.fail("", "%v has %s before the write that precedes it", reader, e.Key)
 		}
