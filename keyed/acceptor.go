@@ -94,6 +94,7 @@ func (a *acceptor) answer(p *poll) (v vote, hasAccepted bool) {
 	v.accepted = a.accepted.VersionOrZero()
 	v.committed = a.committed.VersionOrZero()
 	v.hasLease = a.confirmedAge(now) < hostLease
+	v.hasData = h.bytes.Load() > 0
 	v.isCurrent = a.confirmedAge(now) < leastSilence
 	v.filled = h.filled()
 	v.gone = h.goneOf(a.accepted)

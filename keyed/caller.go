@@ -68,7 +68,7 @@ func (n *callNumbers) end(id store.CallID) {
 func (c *caller) callKey(ctx context.Context, request call, then repetition) ([]byte, error) {
 	const roomForTTL = 10
 	if len(request.key) > MaxKey || len(request.payload) > MaxValue+roomForTTL {
-		return nil, notApplied(limitError{fmt.Sprintf("a key may have %d bytes, and a value or a request %d", MaxKey, MaxValue), selkie.ErrTooBig})
+		return nil, notApplied(rewordedError{fmt.Sprintf("a key may have %d bytes, and a value or a request %d", MaxKey, MaxValue), selkie.ErrTooBig})
 	}
 	request.part = plan.PartOf(request.key)
 	return c.call(ctx, &request, then)
@@ -163,9 +163,9 @@ func errorOf(outcome status, text string) error {
 	case statusFailed:
 		return notApplied(&FuncError{Text: text})
 	case statusFull:
-		return notApplied(limitError{text, selkie.ErrFull})
+		return notApplied(rewordedError{text, selkie.ErrFull})
 	case statusTooBig:
-		return notApplied(limitError{text, selkie.ErrTooBig})
+		return notApplied(rewordedError{text, selkie.ErrTooBig})
 	case statusIncompatible:
 		return notApplied(fmt.Errorf("%w: %s", ErrIncompatible, text))
 	default:

@@ -16,7 +16,7 @@ const (
 	// hostLease is for how long a host serves after a majority has last confirmed it (rule T8).
 	hostLease = 20 * time.Second
 	// leastSilence is how long a coordinator must have waited for a host before it excludes that.
-	leastSilence = 2 * time.Second
+	leastSilence = 4 * time.Second
 )
 
 // withDrift returns how long one host waits to be sure that a time has passed on another.

@@ -190,6 +190,7 @@ type candidate struct {
 	*plan.Plan
 	isCommitted bool
 	isInUse     bool // The host has a lease.
+	hasData     bool
 }
 
 func (p candidate) isEstablished() bool { return p.IsEstablished || p.isCommitted }
@@ -217,7 +218,7 @@ func (c *coordinator) learn(r *round) (isNew bool) {
 	for _, v := range r.votes {
 		accepted := cmp.Or(v.plan, c.base)
 		if accepted != nil && accepted.Version == v.accepted {
-			all = append(all, candidate{Plan: accepted, isCommitted: v.committed == v.accepted, isInUse: v.hasLease})
+			all = append(all, candidate{Plan: accepted, isCommitted: v.committed == v.accepted, isInUse: v.hasLease, hasData: v.hasData})
 		}
 	}
 	if len(all) == 0 {
@@ -228,7 +229,10 @@ func (c *coordinator) learn(r *round) (isNew bool) {
 		if other.Version == best.Version && other.isCommitted {
 			c.committed = best.Version
 		}
-		isApart := other.Origin != best.Origin || (other.isInUse && !other.SharesLiveHostWith(best.Plan))
+		isApart := other.isInUse && !other.SharesLiveHostWith(best.Plan)
+		if other.Origin != best.Origin { // An empty table that was founded apart has nothing to lose.
+			isApart = other.hasData
+		}
 		c.hasFork = c.hasFork || (c.host.mode == strict && isApart && other.isEstablished())
 	}
 	isNew = c.base.VersionOrZero() != best.Version

@@ -13,7 +13,8 @@ var (
 // An error may also wrap one of these causes, [selkie.ErrFull], [selkie.ErrTooBig], a [*FuncError],
 // or the cause of the context's end.
 var (
-	// ErrLost means that a key is missing from a part whose copies were lost, so it may have existed.
+	// ErrLost means that the latest copies of a key's part were lost. A missing key may have existed,
+	// and an existing one may be stale.
 	ErrLost = errors.New("the key may have been lost, because no copy of its part was left")
 	// ErrNoMajority means that the caller is on the side of a partition that may not serve.
 	ErrNoMajority = errors.New("this side has no majority of the table's hosts: restore the network, " +
@@ -30,12 +31,14 @@ type FuncError struct{ Text string }
 // Error returns the text.
 func (e *FuncError) Error() string { return e.Text }
 
-// A limitError wraps an error of the node without its text, which speaks of packets.
-type limitError struct {
+var errStale = rewordedError{"the value may be stale, because the latest copies of its part may have been lost", ErrLost}
+
+// A rewordedError wraps an error whose own text does not fit.
+type rewordedError struct {
 	text string
 	kind error
 }
 
-func (e limitError) Error() string { return e.text }
+func (e rewordedError) Error() string { return e.text }
 
-func (e limitError) Unwrap() error { return e.kind }
+func (e rewordedError) Unwrap() error { return e.kind }

@@ -97,9 +97,11 @@ func (e *Entry[V]) Key() string { return e.slot.key }
 // passed to Set.
 func (e *Entry[V]) Get() (value V, exists bool) { return e.value, e.isSet || e.slot.lookup == found }
 
-// MayBeLost reports whether the key is missing from a part that has lost its copies, so that it may
-// have existed. That ends with Set or Delete.
-func (e *Entry[V]) MayBeLost() bool { return !e.isSet && e.slot.lookup == mayBeLost }
+// MayBeLost reports whether the latest copies of the key's part were lost, so that a missing key may
+// have existed, or the value may be stale. That ends with Set or Delete.
+func (e *Entry[V]) MayBeLost() bool {
+	return !e.isSet && (e.slot.lookup == mayBeLost || e.slot.isDoubted)
+}
 
 // Set gives the key a value. An existing key keeps its time to live.
 func (e *Entry[V]) Set(value V) {

@@ -51,7 +51,7 @@ const (
 func builtInOperations() map[string]*operation {
 	return map[string]*operation{
 		opGet: {name: opGet, isQuick: true, run: func(s *slot, _ []byte) ([]byte, error) {
-			return append(make(wire.Buffer, 0, 1+len(s.value)).Count(int(s.lookup)), s.value...), nil
+			return append(make(wire.Buffer, 0, 2+len(s.value)).Count(int(s.lookup)).Flag(s.isDoubted), s.value...), nil
 		}},
 		opSet: {name: opSet, isQuick: true, run: func(s *slot, payload []byte) ([]byte, error) {
 			r := wire.NewReader(payload)
@@ -77,9 +77,10 @@ const (
 
 // A keyState is everything that a call can see or change of a key.
 type keyState struct {
-	lookup  lookup
-	value   []byte
-	expires store.Instant
+	lookup    lookup
+	value     []byte
+	expires   store.Instant
+	isDoubted bool // The key was found, but its value may be stale.
 }
 
 // A slot is one key while an operation runs. It shares nothing that the operation may change with
@@ -95,6 +96,7 @@ type slot struct {
 func (s *slot) set(value []byte) {
 	s.lookup = found
 	s.value = value
+	s.isDoubted = false
 }
 
 func (s *slot) delete() {
@@ -121,7 +123,7 @@ func (s *slot) hasChanged() bool {
 	if s.lookup != found || s.before.lookup != found {
 		return s.lookup != s.before.lookup
 	}
-	return s.expires != s.before.expires || !bytes.Equal(s.value, s.before.value)
+	return s.expires != s.before.expires || s.isDoubted != s.before.isDoubted || !bytes.Equal(s.value, s.before.value)
 }
 
 // guarded calls a function of the program, and returns its panic as an error.

@@ -175,6 +175,7 @@ func (p *part) serve(t turn) {
 	p.chooseFollowers()
 	if p.copy.Doubt != t.doubt {
 		p.copy.Doubt = t.doubt
+		p.copy.Entries.DoubtAll()
 		p.openGap(plan.Loss{}, now)
 		p.copy.Position = p.copy.Next(p.term)
 		p.refillAll()

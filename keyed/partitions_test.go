@@ -78,6 +78,13 @@ func TestRemovingADeadHostLetsTheOtherServe(t *testing.T) {
 		wantNoMajority(t, younger)
 		assert.Must(t, younger.Node().Remove(older.Node().Self().ID))
 		awaitRest(c)
+
+		// The older one may have been serving alone, so each value is in doubt until it is set.
+		for i := range 300 {
+			value, exists, err := younger.Program().Get(t.Context(), keyOf(i))
+			assert.Equal(t, "the key", []any{value, exists, errors.Is(err, keyed.ErrLost)}, []any{i, true, true})
+		}
+		fill(t, younger, 300)
 		wantFilled(t, younger, 300)
 	})
 }
@@ -425,4 +432,50 @@ func TestClientOfHostsWithoutAPlanIsToldOfTheMajority(t *testing.T) {
 		defer cancel()
 		assert.WantError(t, "Set", m[2].Program().Set(ctx, "key", 1, 0), keyed.ErrNoMajority)
 	}, asClients("m3"))
+}
+
+func TestDoubtOutlastsAHandoverAndANewTimeToLive(t *testing.T) {
+	extend := keyed.Op[int, time.Duration, bool]{Name: "extend", Func: func(e *keyed.Entry[int], ttl time.Duration) (bool, error) {
+		e.SetTTL(ttl)
+		return e.MayBeLost(), nil
+	}}
+	run(t, 1, func(t *testing.T, c *cluster) {
+		older, younger := c.Members()[0], c.Add()
+		awaitRest(c)
+		fill(t, younger, 3)
+		older.CutPower()
+		c.AwaitAgreement()
+		older.Restart()
+		awaitRest(c)
+		for key, ttl := range map[string]time.Duration{keyOf(0): time.Hour, keyOf(1): time.Second} {
+			mayBeLost, err := older.Program().Do(t.Context(), extend, key, ttl)
+			assert.Equal(t, "what the function sees", []any{mayBeLost, err}, []any{true, nil})
+		}
+		younger.Stop()
+		time.Sleep(time.Minute)
+		assert.Equal(t, "the keys", takeCensus(t, older, 3), census{lost: 3})
+		assert.Must(t, older.Program().Delete(t.Context(), keyOf(2)))
+		wantAbsent(t, older, keyOf(2))
+	}, withOps(extend))
+}
+
+func TestTableThatWasFoundedApartCausesDoubtOnlyWithData(t *testing.T) {
+	alone := func(node *selkie.Config, _ *keyed.Config[int]) {
+		if node.Name == "m3" {
+			node.Seeds = nil
+		}
+	}
+	for written, want := range map[int]census{0: {right: 50, absent: 10}, 1: {lost: 60}} {
+		run(t, 2, func(t *testing.T, c *cluster) {
+			first := c.Members()[0]
+			fill(t, first, 50)
+			stray := c.Add()
+			wantAbsent(t, stray, "key")
+			fill(t, stray, written)
+			assert.Must(t, stray.Node().Join(t.Context(), first.Node().Self().Addr().String()))
+			time.Sleep(5 * time.Second)
+			awaitRest(c)
+			assert.Equal(t, "the keys", takeCensus(t, stray, 60), want)
+		}, alone)
+	}
 }

@@ -52,6 +52,7 @@ type vote struct {
 	committed plan.Version
 	clock     time.Duration
 	hasLease  bool
+	hasData   bool
 	// isCurrent says that a majority has confirmed the host so recently that nobody can have
 	// excluded it since (rule T9).
 	isCurrent bool
@@ -63,7 +64,7 @@ type vote struct {
 func (v *vote) encode() []byte {
 	b := wire.Buffer(nil).Number(uint64(v.process)).Flag(v.isStranger).Flag(v.hasTable)
 	b = v.committed.Append(v.accepted.Append(v.promised.Append(b)))
-	b = b.Signed(int64(v.clock)).Flag(v.hasLease).Flag(v.isCurrent).Count(len(v.filled))
+	b = b.Signed(int64(v.clock)).Flag(v.hasLease).Flag(v.hasData).Flag(v.isCurrent).Count(len(v.filled))
 	for _, f := range v.filled {
 		b = b.Count(f.Part).Number(uint64(f.Host))
 	}
@@ -82,6 +83,7 @@ func readVote(message []byte) (vote, error) {
 	v.committed = plan.ReadVersion(&r)
 	v.clock = time.Duration(r.Signed())
 	v.hasLease = r.Flag()
+	v.hasData = r.Flag()
 	v.isCurrent = r.Flag()
 	for range r.Count() {
 		v.filled = append(v.filled, plan.Filled{Part: r.Below(plan.Parts), Host: plan.Process(r.Number())})

@@ -187,7 +187,7 @@ func (p *part) run(c *pendingCall, now time.Time) (_ store.Change, answer []byte
 	switch {
 	case err != nil:
 		return store.Change{}, refusal(statusFailed, err.Error())
-	case len(s.value) > MaxValue || len(result) > MaxValue+1:
+	case len(s.value) > MaxValue || (!op.isQuick && len(result) > MaxValue):
 		return store.Change{}, refusal(statusTooBig, fmt.Sprintf("a value or an answer may have %d bytes", MaxValue))
 	case !p.makeRoom(s):
 		return store.Change{}, refusal(statusFull, "a host of the key has reached Config.MaxBytes")
@@ -200,13 +200,13 @@ func (p *part) slotOf(key string, now store.Instant) *slot {
 	s := &slot{key: key, now: now}
 	e, isKnown := p.copy.Entries.Get([]byte(key))
 	if isKnown && e.HasExpired(now) { // The removal is copied, so that a slower clock cannot undo it.
-		p.commit(p.removalOf([]byte(key), now), now)
+		p.expire([]byte(key), now)
 		e, isKnown = p.copy.Entries.Get([]byte(key))
 	}
 	switch {
 	case isKnown && !e.IsTombstone:
-		s.keyState = keyState{lookup: found, value: e.Value, expires: e.Expires}
-	case !isKnown && p.hasGap(now):
+		s.keyState = keyState{lookup: found, value: e.Value, expires: e.Expires, isDoubted: e.IsDoubted && p.hasGap(now)}
+	case (!isKnown || e.IsDoubted) && p.hasGap(now):
 		s.lookup = mayBeLost
 	}
 	s.before = s.keyState
@@ -223,7 +223,7 @@ func (p *part) changeOf(s *slot) store.Change {
 	case s.lookup != found:
 		return p.removalOf([]byte(s.key), s.now)
 	}
-	return store.Change{Effect: store.Put, Entry: store.Entry{Key: []byte(s.key), Value: s.value, Expires: s.expires}}
+	return store.Change{Effect: store.Put, Entry: store.Entry{Key: []byte(s.key), Value: s.value, Expires: s.expires, IsDoubted: s.isDoubted}}
 }
 
 // removalOf returns the change that removes a key. A copy with a gap remembers that the key is gone.
@@ -236,8 +236,18 @@ func (p *part) removalOf(key []byte, now store.Instant) store.Change {
 
 func (p *part) removeExpired(now store.Instant, most int) {
 	for _, key := range p.copy.Expired(now, most) {
-		p.commit(p.removalOf(key, now), now)
+		p.expire(key, now)
 	}
+}
+
+// expire removes a key whose time is over. A doubted one may have been given more time elsewhere, so
+// it does not count as settled.
+func (p *part) expire(key []byte, now store.Instant) {
+	change := p.removalOf(key, now)
+	if e, _ := p.copy.Entries.Get(key); e.IsDoubted {
+		change = store.Change{Effect: store.Remove, Entry: store.Entry{Key: key}}
+	}
+	p.commit(change, now)
 }
 
 // isFull reports whether this host or a follower has reached its limit.

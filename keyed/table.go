@@ -155,14 +155,16 @@ func (t *Table[V]) Do[Request, Answer any](ctx context.Context, op Op[V, Request
 }
 
 // Get returns the value of a key, and whether it exists. If the key is missing from a part that has
-// lost its copies, the error wraps [ErrLost].
+// lost its copies, the error wraps [ErrLost]. So it does beside a value that may be stale, because
+// hosts that are lost may have changed it.
 func (t *Table[V]) Get(ctx context.Context, key string) (value V, exists bool, err error) {
 	answer, err := t.caller.callKey(ctx, call{op: opGet, key: key}, changesNothing)
 	if err != nil {
 		return value, false, err
 	}
 	r := wire.NewReader(answer)
-	switch lookup(r.Below(int(mayBeLost) + 1)) {
+	result, isDoubted := lookup(r.Below(int(mayBeLost)+1)), r.Flag()
+	switch result {
 	case missing:
 		return value, false, notAppliedIf(r.Err())
 	case mayBeLost:
@@ -170,6 +172,9 @@ func (t *Table[V]) Get(ctx context.Context, key string) (value V, exists bool, e
 	case found:
 	}
 	value, err = decode[V](r.Rest())
+	if err == nil && isDoubted {
+		return value, true, notApplied(errStale)
+	}
 	return value, err == nil, notAppliedIf(err)
 }
 

@@ -90,8 +90,11 @@ func newWorld(seed uint64) *world {
 		seed: seed, random: random, weather: weather(seed % uint64(weathers)), history: newHistory(seed),
 		hosts: 3 + random.IntN(4), zones: []int{1, 1, 3}[random.IntN(3)], isSkewed: random.IntN(2) == 0,
 	}
-	if w.weather == split {
+	switch {
+	case w.weather == split:
 		w.hosts = 4 + random.IntN(2)
+	case w.weather == overlaid && random.IntN(3) == 0: // Two faults can then leave only a stale copy.
+		w.hosts = 2
 	}
 	return w
 }

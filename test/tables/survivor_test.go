@@ -21,12 +21,17 @@ func TestSurvivorOfADeadMajorityDeniesNoKey(t *testing.T) {
 		w.cluster = c
 		w.awaitRest()
 		survivor, majority := c.Members()[1], c.Members()[2:]
+		for _, key := range []string{"changed", "deleted"} {
+			assert.Must(t, survivor.Program().table.Set(t.Context(), key, 1, 0))
+		}
 		c.Partition(survivor)
 		c.AwaitAgreement()
 		const keys = 50
 		for i := range keys {
 			assert.Must(t, majority[0].Program().table.Set(t.Context(), fmt.Sprint(i), 1, 0))
 		}
+		assert.Must(t, majority[0].Program().table.Set(t.Context(), "changed", 2, 0))
+		assert.Must(t, majority[0].Program().table.Delete(t.Context(), "deleted"))
 		for _, m := range majority {
 			m.Kill()
 			m.Restart()
@@ -38,6 +43,10 @@ func TestSurvivorOfADeadMajorityDeniesNoKey(t *testing.T) {
 			if _, exists, err := survivor.Program().table.Get(t.Context(), fmt.Sprint(i)); !errors.Is(err, keyed.ErrLost) {
 				t.Fatalf("key %d: %t, %v", i, exists, err)
 			}
+		}
+		for _, key := range []string{"changed", "deleted"} {
+			_, _, err := survivor.Program().table.Get(t.Context(), key)
+			assert.WantError(t, "the old value of "+key, err, keyed.ErrLost)
 		}
 	})
 }

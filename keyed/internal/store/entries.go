@@ -28,7 +28,9 @@ type Entry struct {
 	Expires    Instant // It is zero if the entry lasts.
 	// IsTombstone marks a key that is known to be absent, in a copy that may lack others.
 	IsTombstone bool
-	Dot         Dot // It is zero unless the table merges its copies.
+	// IsDoubted marks a key that other hosts may have changed or deleted since.
+	IsDoubted bool
+	Dot       Dot // It is zero unless the table merges its copies.
 }
 
 // HasExpired reports whether the entry's time is over.
@@ -41,6 +43,7 @@ const (
 	hasDot
 	isDead  // A later record has replaced it.
 	isInUse // It has been read or changed since the last search for a victim has passed it.
+	isDoubted
 )
 
 // appendTo appends the record of an entry, whose expiry counts from an instant.
@@ -49,6 +52,9 @@ func (e Entry) appendTo(b wire.Buffer, zero Instant) wire.Buffer {
 	b = append(b, 0).Bytes(e.Key).Bytes(e.Value)
 	if e.IsTombstone {
 		b[flagsAt] |= isTombstone
+	}
+	if e.IsDoubted {
+		b[flagsAt] |= isDoubted
 	}
 	if e.Expires != 0 {
 		b[flagsAt] |= hasExpiry
@@ -64,7 +70,7 @@ func (e Entry) appendTo(b wire.Buffer, zero Instant) wire.Buffer {
 // readEntry reads a record whose expiry counts from an instant.
 func readEntry(r *wire.Reader, zero Instant) Entry {
 	flags := byte(r.Below(1 << 7))
-	e := Entry{Key: r.Bytes(), Value: r.Bytes(), IsTombstone: flags&isTombstone != 0}
+	e := Entry{Key: r.Bytes(), Value: r.Bytes(), IsTombstone: flags&isTombstone != 0, IsDoubted: flags&isDoubted != 0}
 	if flags&hasExpiry != 0 {
 		e.Expires = max(zero+Instant(r.Signed()), 1)
 	}
@@ -263,6 +269,13 @@ func (t *Entries) All() iter.Seq[Entry] {
 				return
 			}
 		}
+	}
+}
+
+// DoubtAll marks all entries as doubted.
+func (t *Entries) DoubtAll() {
+	for offset := range t.withOffsets() {
+		t.records[offset] |= isDoubted
 	}
 }
 
