@@ -190,13 +190,13 @@ type candidate struct {
 	*plan.Plan
 	isCommitted bool
 	isInUse     bool // The host has a lease.
-	hasData     bool
+	hasData     bool // Some voter with a plan of this origin has data.
 }
 
 func (p candidate) isEstablished() bool { return p.IsEstablished || p.isCommitted }
 
 // compareCandidates orders plans so that the greatest one is continued. Of two tables that were
-// founded apart, that is the older one.
+// founded apart, that is the one with data, or else the older one.
 func compareCandidates(a, b candidate) int {
 	switch {
 	case a.Origin == b.Origin || (!a.isEstablished() && !b.isEstablished()):
@@ -205,6 +205,10 @@ func compareCandidates(a, b candidate) int {
 		return 1
 	case !a.isEstablished():
 		return -1
+	case a.hasData && !b.hasData:
+		return 1
+	case b.hasData && !a.hasData:
+		return -1
 	}
 	return cmp.Compare(b.Origin, a.Origin)
 }
@@ -212,17 +216,22 @@ func compareCandidates(a, b candidate) int {
 // learn takes the latest plan among the votes as the base, and reports whether that is a new one.
 func (c *coordinator) learn(r *round) (isNew bool) {
 	var all []candidate
+	hasData := make(map[plan.Process]bool) // It is by origin.
 	if c.base != nil {
 		all = append(all, candidate{Plan: c.base, isCommitted: c.committed == c.base.Version})
 	}
 	for _, v := range r.votes {
 		accepted := cmp.Or(v.plan, c.base)
 		if accepted != nil && accepted.Version == v.accepted {
-			all = append(all, candidate{Plan: accepted, isCommitted: v.committed == v.accepted, isInUse: v.hasLease, hasData: v.hasData})
+			all = append(all, candidate{Plan: accepted, isCommitted: v.committed == v.accepted, isInUse: v.hasLease})
+			hasData[accepted.Origin] = hasData[accepted.Origin] || v.hasData
 		}
 	}
 	if len(all) == 0 {
 		return false
+	}
+	for i := range all {
+		all[i].hasData = hasData[all[i].Origin]
 	}
 	best := slices.MaxFunc(all, compareCandidates)
 	for _, other := range all {

@@ -479,3 +479,20 @@ func TestTableThatWasFoundedApartCausesDoubtOnlyWithData(t *testing.T) {
 		}, alone)
 	}
 }
+
+func TestOlderEmptyTableGivesWayToOneWithData(t *testing.T) {
+	apart := func(node *selkie.Config, _ *keyed.Config[int]) {
+		node.Seeds = node.Seeds[1:] // Nobody knows the first member.
+	}
+	run(t, 1, func(t *testing.T, c *cluster) {
+		stray, first := c.Members()[0], c.Add()
+		time.Sleep(10 * time.Second)
+		c.Add()
+		fill(t, first, 50)
+		time.Sleep(5 * time.Second)
+		assert.Must(t, stray.Node().Join(t.Context(), first.Node().Self().Addr().String()))
+		time.Sleep(5 * time.Second)
+		awaitRest(c)
+		assert.Equal(t, "the keys", takeCensus(t, stray, 60), census{right: 50, absent: 10})
+	}, apart)
+}
