@@ -54,11 +54,32 @@ func (c *caller) askForPlan(ctx context.Context) (isLatest bool) {
 	}
 	r := wire.NewReader(answer)
 	if fetched := plan.Read(&r); outcome == statusDone && fetched != nil {
-		_ = c.component.SetMark(witnessMark) // Without room for it, only a loss of all hosts goes unreported.
+		c.bearWitness()
 		c.current.Store(fetched)
 		c.routesChanged.notify()
 	}
 	return outcome == statusDone || outcome == statusMinority
+}
+
+// bearWitness tells any hosts that start anew that there has been a table.
+func (c *caller) bearWitness() {
+	_ = c.component.SetMark(witnessMark) // Without room for it, only a loss of all hosts goes unreported.
+}
+
+// awaitEndOfAHost makes a client a witness even if it has never had a plan.
+func (c *caller) awaitEndOfAHost() {
+	for {
+		changed := c.hostsChanged.next()
+		if _, silent, ended := c.countHosts(); silent+ended > 0 {
+			c.bearWitness()
+			return
+		}
+		select {
+		case <-changed:
+		case <-c.ctx.Done():
+			return
+		}
+	}
 }
 
 // anyHost returns a running host at random, and one that is neither suspected nor leaving if it can.

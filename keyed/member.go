@@ -68,7 +68,7 @@ func join(node *selkie.Node, name string, r *rules) (*member, error) {
 	return m, nil
 }
 
-// witnessMark is what a client announces once it has had a plan, which may outlast all hosts.
+// witnessMark is what a client announces once it has had a plan, or has seen a host stop.
 const witnessMark = "client"
 
 // A mark is what a host announces.

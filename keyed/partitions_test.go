@@ -496,3 +496,19 @@ func TestOlderEmptyTableGivesWayToOneWithData(t *testing.T) {
 		assert.Equal(t, "the keys", takeCensus(t, stray, 60), census{right: 50, absent: 10})
 	}, apart)
 }
+
+func TestClientThatHasNeverCalledLearnsOfTheLossToo(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		hosts, client := c.Members()[:2], c.Members()[2]
+		fill(t, hosts[0], 100)
+		for _, host := range hosts {
+			host.Kill()
+			host.Wipe()
+		}
+		c.AwaitAgreement()
+		for _, host := range hosts {
+			host.Restart()
+		}
+		assert.Equal(t, "the keys", takeCensus(t, client, 100), census{lost: 100})
+	}, asClients("m3"))
+}

@@ -86,12 +86,14 @@ func Open[V any](node *selkie.Node, name string, cfg Config[V]) (*Table[V], erro
 		return nil, fmt.Errorf("keyed: opening the table %q: %w", name, err)
 	}
 	t := &Table[V]{name: name, caller: newCaller(m)}
-	if !cfg.IsClient {
-		t.host = newHost(m, t.caller)
-		t.caller.host = t.host
-		if err := t.host.start(); err != nil {
-			return nil, fmt.Errorf("keyed: opening the table %q: %w", name, err)
-		}
+	if cfg.IsClient {
+		go t.caller.awaitEndOfAHost()
+		return t, nil
+	}
+	t.host = newHost(m, t.caller)
+	t.caller.host = t.host
+	if err := t.host.start(); err != nil {
+		return nil, fmt.Errorf("keyed: opening the table %q: %w", name, err)
 	}
 	return t, nil
 }
