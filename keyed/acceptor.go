@@ -84,8 +84,8 @@ func (a *acceptor) answer(p *poll) (v vote, hasAccepted bool) {
 	now := h.now()
 	if p.ballot.Compare(a.promised) >= 0 {
 		a.promised = p.ballot
-		a.takeGrant(p)
 		a.commit(p.committed)
+		a.takeGrant(p) // Any earlier, a part could serve its old copy before the plan has put that in doubt.
 		hasAccepted = a.accept(p.proposal)
 		a.votedAt = now
 		v.clock = now.Sub(a.opened)

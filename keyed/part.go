@@ -129,7 +129,7 @@ func (p *part) follow(place *plan.Place, t turn) {
 	defer p.unlock()
 	self := p.host.self
 	p.place = place
-	if p.isServer() && (place.Server() != self || place.Term != p.term) {
+	if p.isServer() && (place.Server() != self || place.Term != p.term || p.copy.Doubt != t.doubt) {
 		p.stopServing()
 	}
 	isHolder := slices.Contains(place.Holders, self)
@@ -176,6 +176,7 @@ func (p *part) serve(t turn) {
 	if p.copy.Doubt != t.doubt {
 		p.copy.Doubt = t.doubt
 		p.copy.Entries.DoubtAll()
+		p.copy.Receipts = store.Receipts{} // Their answers may rest on stale values too.
 		p.openGap(plan.Loss{}, now)
 		p.copy.Position = p.copy.Next(p.term)
 		p.refillAll()

@@ -512,3 +512,27 @@ func TestClientThatHasNeverCalledLearnsOfTheLossToo(t *testing.T) {
 		assert.Equal(t, "the keys", takeCensus(t, client, 100), census{lost: 100})
 	}, asClients("m3"))
 }
+
+// The younger host still has its lease when the older one dies, and runs calls on its stale copy.
+func TestCallThatHasRunOnAStaleCopyIsNotAnswered(t *testing.T) {
+	run(t, 2, func(t *testing.T, c *cluster) {
+		client, older, younger := c.Members()[0], c.Members()[1], c.Add()
+		awaitRest(c)
+		c.Partition(younger)
+		fill(t, older, 40)
+		older.Kill()
+		c.Heal()
+		each(40, func(i int) {
+			mayBeLost, err := client.Program().Do(t.Context(), markLoss, keyOf(i), false)
+			if err == nil && !mayBeLost {
+				t.Errorf("key %d was taken for absent", i)
+			}
+		})
+	}, asClients("m1"), withOps(markLoss))
+}
+
+var markLoss = keyed.Op[int, bool, bool]{Name: "mark loss", Pure: true, Func: func(e *keyed.Entry[int], _ bool) (bool, error) {
+	mayBeLost := e.MayBeLost()
+	e.Set(-1)
+	return mayBeLost, nil
+}}
