@@ -37,7 +37,7 @@ type Metadata struct {
 
 	missing  map[string]announced // by owner
 	heard    string               // the member to ask
-	isOwner  bool                 // its own entry is missing, and it was not asked yet
+	isOwner  bool                 // its own entry is missing, and it is still to be asked
 	awaited  time.Time            // until when the last want may still be answered
 	rest     time.Duration        // from then to the next want; it grows while they are in vain
 	vain     int                  // wants since an entry came
@@ -63,6 +63,11 @@ const (
 	answerTime, entryTime = 100 * time.Millisecond, time.Millisecond
 	// quickWants is how many wants in a row may just have been lost. They follow each other without a rest.
 	quickWants = 7
+	// ownerWants is how many of them go to a member whose own entry is missing. Gossip spreads a new
+	// version even if its value was lost, and then only that member has the value.
+	ownerWants = 4
+	// fewMissing is how many entries may be missing for an answer to count as small.
+	fewMissing = 8
 	// longestRest is the longest time between wants that are in vain.
 	longestRest = 30 * time.Second
 	// wantRate is how many wants are sent in a second, and at once. When many members join together, a
@@ -148,8 +153,7 @@ func (m *Metadata) Heard(member string) {
 // IsWorthAskingTwo reports whether the latest want should go to a second member as well: the one before it
 // may have got lost, and the answer is small.
 func (m *Metadata) IsWorthAskingTwo() bool {
-	const few = 8
-	return m.vain > 1 && m.vain <= quickWants && len(m.missing) <= few
+	return m.vain > 1 && m.vain <= quickWants && len(m.missing) <= fewMissing
 }
 
 // Due returns the member to ask for missing entries, and how long to wait with that. The member is empty
@@ -177,7 +181,8 @@ func (m *Metadata) Want(now time.Time, room int) []byte {
 	}
 	m.wants.take(now, 1, wantRate, wantRate)
 	m.awaited = now.Add(answerTime + time.Duration(min(len(asked), 1000))*entryTime)
-	if m.isOwner = false; m.vain > quickWants {
+	m.isOwner = m.isOwner && m.vain < ownerWants && len(m.missing) <= fewMissing
+	if m.vain > quickWants {
 		m.rest = min(8*m.rest+answerTime, longestRest)
 	}
 	return item

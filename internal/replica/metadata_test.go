@@ -174,8 +174,19 @@ func TestOwnerIsPreferredUntilItWasAskedOrIsNotNeeded(t *testing.T) {
 		then func(*Metadata)
 		want string
 	}{
-		"not asked": {func(*Metadata) {}, "0"},
-		"asked":     {func(m *Metadata) { m.Want(start, packet) }, "other"},
+		"not asked":  {func(*Metadata) {}, "0"},
+		"asked once": {func(m *Metadata) { m.Want(start, packet) }, "0"},
+		"asked in vain": {func(m *Metadata) {
+			for range ownerWants {
+				m.Want(start, packet)
+			}
+		}, "other"},
+		"asked while many entries are missing": {func(m *Metadata) {
+			for i := range fewMissing {
+				m.Expect(fmt.Sprint("more", i), 1)
+			}
+			m.Want(start, packet)
+		}, "other"},
 		"forgotten": {func(m *Metadata) { m.Forget("0") }, "other"},
 	} {
 		m := lacking(2)
