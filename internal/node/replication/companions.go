@@ -11,11 +11,6 @@ import (
 // companions are the members that were active when our first entries ended the open stage, and that
 // we have not met since. A meeting just before would have related any of them to us. The zero value
 // is ready for concurrent use.
-//
-// TODO: A member that restarts with empty maps, is cut off before it meets another, and then writes,
-// has no companions. If the others write too, both sides are unrelated until a join. Counting the
-// members of its saved state would mend that, but could merge two experiments on one machine. Seed
-// 1799491690 of test/faults shows it with the steps 0 and 1.
 type companions struct {
 	mu    sync.Mutex
 	unmet map[swim.ID]bool

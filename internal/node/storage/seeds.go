@@ -34,6 +34,12 @@ func (s Seeds) names() []string {
 	return list.Seeds
 }
 
+// wereDropped reports whether there are no seeds, although a saved state had some.
+func (s Seeds) wereDropped(saved *statefile.State) bool {
+	hadSeeds := saved.Seeds == nil || len(saved.Seeds) > 0
+	return hadSeeds && !s.HasSources && len(s.Fixed) == 0
+}
+
 // areAllNew reports whether there are seeds besides the node itself, of which none is known to be a
 // seed of a saved state, or one of its members.
 func (s Seeds) areAllNew(saved *statefile.State, members []netip.AddrPort) bool {
