@@ -109,7 +109,7 @@ func (c *stubbedCheck) run(wantStatus int, line string) (output string, calls []
 func TestReleaseCheckRunsOptionalPartsOnlyByName(t *testing.T) {
 	c := newStubbedCheck(t)
 	_, calls := c.run(0, ".ci/release-check")
-	for _, want := range []string{"sim swarm", "sim nodes", "race", "deploy image", "deploy docker kubernetes systemd postgres"} {
+	for _, want := range []string{"sim swarm", "sim nodes", "race", "deploy image", "deploy kubernetes", "deploy docker systemd postgres"} {
 		assert.Equal(t, want+" has run", slices.Contains(calls, want), true)
 	}
 	listed, _ := c.run(0, ".ci/release-check --list")
@@ -155,7 +155,8 @@ func TestReleaseCheckGivesWaitingPartsPrecedence(t *testing.T) {
 	}
 	const lowest = 19
 	waiting := niceness("leases ")
-	assert.Equal(t, "the deployments", niceness("deploy docker kubernetes systemd postgres"), waiting)
+	assert.Equal(t, "the deployments", niceness("deploy docker systemd postgres"), waiting)
+	assert.Equal(t, "Kubernetes", niceness("deploy kubernetes"), waiting)
 	assert.Equal(t, "the race detector", niceness("race "), waiting)
 	assert.Equal(t, "a build", niceness("deploy image"), min(waiting+10, lowest))
 	assert.Equal(t, "a simulation", niceness("sim swarm"), min(waiting+lowest, lowest))
@@ -175,5 +176,5 @@ func TestReleaseCheckRunsTheDeploymentsThatItCan(t *testing.T) {
 	c.write(".ci/sandbox/install", []byte("#!/bin/sh\n[ $1 != systemd ] || exit 77\n"))
 	c.commit()
 	_, calls := c.run(77, ".ci/release-check deployments")
-	assert.Equal(t, "the calls", calls, []string{"deploy docker kubernetes postgres"})
+	assert.Equal(t, "the calls", calls, []string{"deploy docker postgres"})
 }

@@ -121,7 +121,7 @@ func TestUpgradeAndRollbackUnderLoadLoseNothing(t *testing.T) {
 	withJob.name = "job"
 	onEachNode := daemonSet
 	onEachNode.choose = []recipe.Block{chooseDaemonSet, splitDaemonSet}
-	forEach(t, []workload{statefulSet, withJob, onEachNode}, func(t *testing.T, n *namespace) {
+	forEachAlone(t, []workload{statefulSet, withJob, onEachNode}, func(t *testing.T, n *namespace) {
 		var job string
 		sink, lines := collectLines(t)
 		if n.workload.name == withJob.name {

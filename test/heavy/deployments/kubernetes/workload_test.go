@@ -37,10 +37,15 @@ var (
 	withoutVolumes       = []workload{setWithoutVolumes, tlsSetWithoutVolumes, daemonSet}
 )
 
-// forEach runs a scenario for some workloads side by side. Each gets a namespace with the Secret,
-// where the workload is chosen but not yet applied.
+// forEach runs a scenario for some workloads side by side, and beside other tests. Each gets a
+// namespace with the Secret, where the workload is chosen but not yet applied.
 func forEach(t *testing.T, workloads []workload, scenario func(*testing.T, *namespace)) {
 	t.Parallel()
+	forEachAlone(t, workloads, scenario)
+}
+
+// forEachAlone is forEach for a scenario whose load leaves no CPU time for other tests.
+func forEachAlone(t *testing.T, workloads []workload, scenario func(*testing.T, *namespace)) {
 	for _, w := range workloads {
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
