@@ -34,10 +34,10 @@ func (s Seeds) names() []string {
 	return list.Seeds
 }
 
-// wereDropped reports whether there are no seeds, although a saved state had some.
+// wereDropped reports whether a saved state had seeds besides the node itself, and now it has none.
 func (s Seeds) wereDropped(saved *statefile.State) bool {
-	hadSeeds := saved.Seeds == nil || len(saved.Seeds) > 0
-	return hadSeeds && !s.HasSources && len(s.Fixed) == 0
+	former := Seeds{Fixed: saved.Seeds, HasSources: saved.Seeds == nil}
+	return former.mayNameOthersThan(saved.Addr) && !s.mayNameOthersThan(saved.Addr)
 }
 
 // areAllNew reports whether there are seeds besides the node itself, of which none is known to be a
