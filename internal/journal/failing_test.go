@@ -29,3 +29,17 @@ func TestWaitingCallersDoNotKeepAFailingDiskBusy(t *testing.T) {
 		assert.Must(t, x.Sync(t.Context()))
 	})
 }
+
+func TestSyncDoesNotFailForAnAttemptThatBeganBeforeItsRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := open(t, filepath.Join(t.TempDir(), "maps"))
+		x.setDisk(func(int) (int, error) {
+			time.Sleep(10 * time.Millisecond)
+			return 0, syscall.ENOSPC
+		})
+		x.put("a1")
+		synctest.Wait()
+		x.setDisk(nil)
+		assert.Must(t, x.put("b1").Sync(t.Context()))
+	})
+}

@@ -57,6 +57,7 @@ type Journal struct {
 	since    time.Duration // since is the running time at which the oldest unsaved record came.
 	appended uint64        // appended and saved count records.
 	saved    uint64
+	tried    uint64        // The latest attempt to write has covered this many records.
 	failure  error         // failure is the error of the latest attempt to write.
 	attempt  chan struct{} // attempt is closed when the next attempt to write has ended.
 }
@@ -226,7 +227,7 @@ func (j *Journal) Sync(ctx context.Context) error {
 			j.mu.Lock()
 			return context.Cause(ctx)
 		}
-		if j.saved < goal && j.failure != nil {
+		if j.saved < goal && j.tried >= goal && j.failure != nil {
 			return j.failure
 		}
 	}
@@ -338,6 +339,7 @@ func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.tried = last
 	switch j.failure = err; {
 	case err == nil:
 		j.saved = last
