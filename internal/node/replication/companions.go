@@ -11,6 +11,9 @@ import (
 // companions are the members that were active when our first entries ended the open stage, and that
 // we have not met since. A meeting just before would have related any of them to us. The zero value
 // is ready for concurrent use.
+//
+// A member that restarts with empty maps and writes before it meets another has no companions. The
+// members of its saved state do not count, because two experiments on those disks look the same.
 type companions struct {
 	mu    sync.Mutex
 	unmet map[swim.ID]bool

@@ -34,12 +34,6 @@ func (s Seeds) names() []string {
 	return list.Seeds
 }
 
-// wereDropped reports whether a saved state had seeds besides the node itself, and now it has none.
-func (s Seeds) wereDropped(saved *statefile.State) bool {
-	former := Seeds{Fixed: saved.Seeds, HasSources: saved.Seeds == nil}
-	return former.mayNameOthersThan(saved.Addr) && !s.mayNameOthersThan(saved.Addr)
-}
-
 // areAllNew reports whether there are seeds besides the node itself, of which none is known to be a
 // seed of a saved state, or one of its members.
 func (s Seeds) areAllNew(saved *statefile.State, members []netip.AddrPort) bool {

@@ -35,17 +35,13 @@ func Discard(dirs []string, log *slog.Logger) (aside []string, err error) {
 		defer unlock()
 	}
 	for _, dir := range dirs {
-		hasFile := !isMissing(mapsPath(dir))
-		if !hasFile && len(statefile.Peek(dir).MapIDs) == 0 {
+		if isMissing(mapsPath(dir)) {
 			continue
 		}
 		// The state goes first. Otherwise a crash would leave one that vouches for missing maps.
 		err = resetState(dir)
 		if err != nil {
 			return aside, err
-		}
-		if !hasFile { // The maps are empty, and only the state has tied them to a cluster.
-			continue
 		}
 		name, err := durable.SetAside(mapsPath(dir))
 		if err != nil {

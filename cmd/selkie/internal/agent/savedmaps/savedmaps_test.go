@@ -226,17 +226,6 @@ func TestDiscardKeepsDroppedKeysDropped(t *testing.T) {
 	})
 }
 
-func TestDiscardDropsTheIDsOfEmptyMaps(t *testing.T) {
-	dir := t.TempDir()
-	state := emptyState("shop")
-	state.MapIDs = []uint64{1}
-	assert.Must(t, storeState(dir, state))
-	aside, err := Discard([]string{dir}, slog.New(slog.DiscardHandler))
-	assert.Must(t, err)
-	assert.Equal(t, "the files of maps", aside, nil)
-	assert.Equal(t, "the IDs", statefile.Peek(dir).MapIDs, nil)
-}
-
 func TestDiscardCreatesNothing(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Discard([]string{dir, filepath.Join(dir, "missing")}, slog.New(slog.DiscardHandler))
