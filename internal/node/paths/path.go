@@ -48,6 +48,7 @@ type Path struct {
 	// hasSecondWay says that streams do not share the fate of datagrams, as they do without UDP.
 	hasSecondWay bool
 	pause        time.Duration // A reply is overdue after this time.
+	memory       time.Duration // What no probe has confirmed counts for this long.
 
 	state State
 	usual State // A silence ends in this state, which is Direct or ByStream.
@@ -83,15 +84,15 @@ type Step struct {
 const firstPause = MaxProbePause / 4
 
 // New returns the path to a process of which nothing is known yet.
-func New(member swim.ID, hasSecondWay bool) Path {
+func New(member swim.ID, hasSecondWay bool, memory time.Duration) Path {
 	return Path{
-		member: member, hasSecondWay: hasSecondWay, pause: firstPause,
+		member: member, hasSecondWay: hasSecondWay, pause: firstPause, memory: memory,
 		probing: probing{due: Never, moveDue: Never}, sizes: sizes{due: Never},
 	}
 }
 
 // Reset forgets everything, because the process is gone or another has taken its address.
-func (p *Path) Reset(member swim.ID) { *p = New(member, p.hasSecondWay) }
+func (p *Path) Reset(member swim.ID) { *p = New(member, p.hasSecondWay, p.memory) }
 
 // State returns the state.
 func (p *Path) State() State { return p.state }
@@ -120,6 +121,7 @@ func (p *Path) SetPause(pause time.Duration) { p.pause = pause }
 
 // NoteCall notes that a call begins. A path tests the ways that it avoids only while it has calls.
 func (p *Path) NoteCall(now swim.Instant) {
+	p.forgetUnconfirmed(now)
 	if p.state != Direct {
 		p.probing.due = min(p.probing.due, p.probing.sent.Add(p.probePause()))
 	}

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	pause = 50 * time.Millisecond
-	room  = 1400
+	pause  = 50 * time.Millisecond
+	room   = 1400
+	memory = time.Minute
 )
 
 func member(t *testing.T, host byte, generation uint64) swim.ID {
@@ -38,7 +39,7 @@ type driver struct {
 
 func newDriver(t *testing.T) *driver {
 	t.Helper()
-	d := &driver{Path: New(member(t, 1, 1), true), now: swim.Instant(time.Second)}
+	d := &driver{Path: New(member(t, 1, 1), true, memory), now: swim.Instant(time.Second)}
 	d.SetPause(pause)
 	return d
 }
@@ -149,7 +150,7 @@ func TestAResetLeavesNothingToTheNextProcess(t *testing.T) {
 	d.run(network{relay: member(t, 2, 1)}, 100, 5*time.Second)
 	next := member(t, 1, 2)
 	d.Reset(next)
-	assert.Equal(t, "the path", d.Path, New(next, true))
+	assert.Equal(t, "the path", d.Path, New(next, true, memory))
 }
 
 func TestCallsWithAndWithoutProbesLearnFromEachOther(t *testing.T) {
@@ -217,5 +218,36 @@ func TestADetourThatHasExpiredLeavesNoSpareRelay(t *testing.T) {
 		way, spare := table.FirstWay(to, small)
 		assert.Equal(t, "the way", way, Datagram)
 		assert.Equal(t, "the spare relay", spare, want)
+	}
+}
+
+func TestADetourOutlastsAnIdleMinuteOnlyIfAProbeHasConfirmedIt(t *testing.T) {
+	relay := member(t, 2, 1)
+	for name, test := range map[string]struct {
+		cut  network
+		size int
+	}{
+		"blocked streams": {network{largestDatagram: room, relay: relay}, 2 * room},
+		"a whole cut":     {network{relay: relay}, 100},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDriver(t)
+			wayAfter := func(idle time.Duration) Way {
+				d.now = d.now.Add(idle)
+				d.NoteCall(d.now)
+				return d.Way(test.size <= room)
+			}
+			trial := Trial{Size: test.size, Room: room}
+			d.noteAnswer(trial, Detour, relay, true, d.now)
+			assert.Equal(t, "the way long after a trial", wayAfter(2*memory), trial.UsualWay())
+
+			d.noteAnswer(trial, Detour, relay, true, d.now)
+			assert.Equal(t, "the way soon after a trial", wayAfter(time.Second), Detour)
+
+			d = newDriver(t)
+			d.run(test.cut, test.size, 5*time.Second)
+			d.noteAnswer(trial, Detour, relay, true, d.now)
+			assert.Equal(t, "the way long after the probes", wayAfter(2*memory), Detour)
+		})
 	}
 }

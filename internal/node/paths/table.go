@@ -64,7 +64,7 @@ func (t *Table) Release(s *Shared) {
 func (t *Table) obtain(member swim.ID) *Shared {
 	s := t.shared[member.Addr()]
 	if s == nil || (s.drivers == 0 && !s.isTo(member)) {
-		s = &Shared{Path: New(member, t.cfg.HasSecondWay)}
+		s = &Shared{Path: New(member, t.cfg.HasSecondWay, memoryTrips*t.cfg.RoundTrip)}
 		t.shared[member.Addr()] = s
 	}
 	return s
@@ -101,7 +101,7 @@ func (t *Table) with(member swim.ID, mustExist bool, f func(*Path)) {
 // that the calls have lately left, because a cut may return. Otherwise it is zero.
 func (t *Table) FirstWay(to swim.ID, trial Trial) (way Way, via swim.ID) {
 	way = trial.UsualWay()
-	t.with(to, false, func(p *Path) { way, via = p.firstWay(trial, memoryTrips*t.cfg.RoundTrip, t.cfg.Clock()) })
+	t.with(to, false, func(p *Path) { way, via = p.firstWay(trial, t.cfg.Clock()) })
 	return way, via
 }
 
@@ -128,7 +128,7 @@ func (t *Table) Expire() {
 		}
 		s.Lock()
 		defer s.Unlock()
-		return now.Sub(s.tested) > memoryTrips*t.cfg.RoundTrip
+		return now.Sub(s.tested) > s.memory
 	})
 }
 

@@ -1,10 +1,6 @@
 package paths
 
-import (
-	"time"
-
-	"github.com/selkie-go/selkie/swim"
-)
+import "github.com/selkie-go/selkie/swim"
 
 // This file serves callers that send no probes, and try the ways of each call in turn.
 
@@ -25,9 +21,9 @@ func (t Trial) UsualWay() Way {
 }
 
 // firstWay returns the way to try first, and the relay if calls need it or have lately needed it.
-// What nobody has tested for memory does not count, so the usual way is tried again then.
-func (p *Path) firstWay(t Trial, memory time.Duration, now swim.Instant) (Way, swim.ID) {
-	if p.tested == 0 || now.Sub(p.tested) > memory {
+// What nobody has tested lately does not count, so the usual way is tried again then.
+func (p *Path) firstWay(t Trial, now swim.Instant) (Way, swim.ID) {
+	if p.tested == 0 || now.Sub(p.tested) > p.memory {
 		return t.UsualWay(), swim.ID{}
 	}
 	fits := min(t.Size, t.Room) <= p.Room(t.Room)
@@ -35,7 +31,7 @@ func (p *Path) firstWay(t Trial, memory time.Duration, now swim.Instant) (Way, s
 	if t.isLarge() && p.state != Through && p.streams.areBlocked && fits && p.usual == Direct {
 		way = Datagram // Pieces cost a third member nothing.
 	}
-	if way == Detour || (p.relays.left != 0 && now.Sub(p.relays.left) <= memory) {
+	if way == Detour || (p.relays.left != 0 && now.Sub(p.relays.left) <= p.memory) {
 		return way, p.relays.via
 	}
 	return way, swim.ID{}
@@ -72,6 +68,20 @@ func (p *Path) avoidOtherWays(t Trial, way Way, now swim.Instant) {
 	default:
 		p.usual = ByStream
 		p.endSilence(now)
+	}
+}
+
+// forgetUnconfirmed ends a detour that nobody has tested lately, unless a probe has confirmed it. A
+// trial also ends on a detour if a partition heals between two of its attempts.
+func (p *Path) forgetUnconfirmed(now swim.Instant) {
+	if now.Sub(max(p.tested, p.streams.probed)) <= p.memory {
+		return
+	}
+	if !p.streams.hasStuck {
+		p.streams.areBlocked = false
+	}
+	if p.state == Through && !p.IsSilent() {
+		p.state = p.usual
 	}
 }
 
