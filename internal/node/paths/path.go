@@ -121,7 +121,6 @@ func (p *Path) SetPause(pause time.Duration) { p.pause = pause }
 
 // NoteCall notes that a call begins. A path tests the ways that it avoids only while it has calls.
 func (p *Path) NoteCall(now swim.Instant) {
-	p.forgetUnconfirmed(now)
 	if p.state != Direct {
 		p.probing.due = min(p.probing.due, p.probing.sent.Add(p.probePause()))
 	}

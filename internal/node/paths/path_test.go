@@ -234,6 +234,7 @@ func TestADetourOutlastsAnIdleMinuteOnlyIfAProbeHasConfirmedIt(t *testing.T) {
 			d := newDriver(t)
 			wayAfter := func(idle time.Duration) Way {
 				d.now = d.now.Add(idle)
+				d.NoteUse(d.now)
 				d.NoteCall(d.now)
 				return d.Way(test.size <= room)
 			}
@@ -250,4 +251,20 @@ func TestADetourOutlastsAnIdleMinuteOnlyIfAProbeHasConfirmedIt(t *testing.T) {
 			assert.Equal(t, "the way long after the probes", wayAfter(2*memory), Detour)
 		})
 	}
+}
+
+// The test of a size that such a call causes says nothing about streams.
+func TestAnArrivingCallDoesNotRenewAnUnconfirmedDetour(t *testing.T) {
+	d := newDriver(t)
+	d.noteAnswer(Trial{Size: 2 * room, Room: room}, Detour, member(t, 2, 1), true, d.now)
+	d.now = d.now.Add(2 * memory)
+	d.NoteUse(d.now)
+	d.now = d.Due()
+	step := d.Next(d.now, true)
+	assert.Equal(t, "the size of the probe", step.PaddedProbe, room)
+	d.follow(network{largestDatagram: room, hasStreams: true}, step)
+
+	d.NoteUse(d.now)
+	d.NoteCall(d.now)
+	assert.Equal(t, "the way of a large call", d.Way(false), Stream)
 }

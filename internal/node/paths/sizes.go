@@ -48,8 +48,10 @@ func (p *Path) NoteLoss(size int, now swim.Instant) {
 	s.due = min(s.due, now.Add(p.pause))
 }
 
-// NoteUse notes that a call has begun or arrived, so that a limit on the size is tested again.
+// NoteUse notes that a call has begun or arrived, so that a limit on the size is tested again. An
+// old detour ends first, because that test would renew it.
 func (p *Path) NoteUse(now swim.Instant) {
+	p.forgetUnconfirmed(now)
 	if s := &p.sizes; s.lost != 0 && s.due == Never {
 		s.due = now.Add(sizePause)
 	}
