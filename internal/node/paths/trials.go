@@ -73,6 +73,9 @@ func (p *Path) avoidOtherWays(t Trial, way Way, now swim.Instant) {
 
 // forgetUnconfirmed ends a detour that nobody has tested lately, unless a probe has confirmed it. A
 // trial also ends on a detour if a partition heals between two of its attempts.
+//
+// TODO: Keep a time for each fact. Datagrams, sizes and streams share [Path.tested], so a probe of
+// the size prolongs an unconfirmed detour. That costs traffic, and loses nothing.
 func (p *Path) forgetUnconfirmed(now swim.Instant) {
 	if now.Sub(max(p.tested, p.streams.probed)) <= p.memory {
 		return
