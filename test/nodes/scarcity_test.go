@@ -87,21 +87,27 @@ func TestFigureOfANarrowUpload(t *testing.T) {
 	}
 }
 
+// From 20 callers on, a probe over a stream waits for more than a second behind their transfers.
 func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 	t.Parallel()
-	const callers, size = 20, 50_000
-	withMeteredLinks(t, 5, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
-		for _, n := range nodes[1:] {
-			nodetest.Receive(n, func(m selkie.Message) { assert.Must(t, m.Respond(nil)) })
-		}
-		hosts[0].Limit(kilobits(256))
-		before := hosts[0].Sent()
-		var turn atomic.Int64
-		assert.Must(t, atOnce(callers, func() error {
-			return nodetest.AskWithin(time.Minute, nodes[0], nodes[1+turn.Add(1)%4], make([]byte, size))
-		}))
-		assert.AtMost(t, "bytes", hosts[0].Sent().Since(before).Payload, callers*size*11/10)
-	})
+	const size = 50_000
+	for _, callers := range []int{20, 21, 32} {
+		t.Run(strconv.Itoa(callers), func(t *testing.T) {
+			withMeteredLinks(t, 5, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+				for _, n := range nodes[1:] {
+					nodetest.Receive(n, func(m selkie.Message) { assert.Must(t, m.Respond(nil)) })
+				}
+				hosts[0].Limit(kilobits(256))
+				before := hosts[0].Sent()
+				timeout := time.Duration(callers) * 3 * time.Second
+				var turn atomic.Int64
+				assert.Must(t, atOnce(callers, func() error {
+					return nodetest.AskWithin(timeout, nodes[0], nodes[1+turn.Add(1)%4], make([]byte, size))
+				}))
+				assert.AtMost(t, "bytes", hosts[0].Sent().Since(before).Payload, callers*size*11/10)
+			})
+		})
+	}
 }
 
 // Together these take much longer than a connection is given at first.

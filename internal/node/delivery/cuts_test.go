@@ -155,6 +155,32 @@ func TestCallsLeaveTheirOpenStreamsIfOnlyTCPIsCut(t *testing.T) {
 	})
 }
 
+// A burst leaves idle streams, so that the calls after the cut need not dial.
+func TestIdleStreamsDoNotDelayTheDetourOfManyCalls(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		w.runWhole(load{
+			rate: 1000, size: 20_000, handler: 40 * time.Millisecond,
+			lasts: time.Second / 5, timeout: time.Second,
+		})
+		time.AfterFunc(time.Second, func() { w.cut(simnet.TCP, between) })
+		w.runWhole(load{
+			rate: 200, size: 20_000, handler: 400 * time.Millisecond,
+			lasts: 2 * time.Second, timeout: 6 * time.Second,
+		})
+	})
+}
+
+// No comparison can pass, as on a full link, so the call waits until its stream times out.
+func TestCallsLeaveTheirOpenStreamsIfTCPIsCutEverywhere(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 3, func(w *world) {
+		w.runWhole(load{rate: 20, size: 20_000, lasts: time.Second, timeout: time.Second})
+		w.cut(simnet.TCP, everywhere)
+		w.runWhole(load{rate: 1, size: 20_000, lasts: time.Second, timeout: 30 * time.Second})
+	})
+}
+
 // When a member resumes, its replies race with the probes over streams and through others.
 func TestPausedMemberMovesNoCallsToOtherWays(t *testing.T) {
 	t.Parallel()

@@ -33,6 +33,10 @@ const (
 func (l *line) search(s paths.Search) {
 	to := l.peer
 	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
+	if s.IsComparison { // The padding is a list of receipts for no call.
+		padding := make([]byte, l.datagrams.room/numberSize*numberSize)
+		question = frame{kind: link.KindReceipt, rest: padding}.appendTo(question)
+	}
 	var named []swim.ID
 	for _, c := range l.calls {
 		if len(c.relays) > len(named) {
@@ -47,7 +51,7 @@ func (l *line) search(s paths.Search) {
 		l.mu.Lock()
 		defer l.unlock()
 		now := l.env.Clock()
-		if via != (swim.ID{}) && l.client.RoundTrips().IsLate(via, now.Sub(began)/2) {
+		if via != (swim.ID{}) && !s.IsComparison && l.client.RoundTrips().IsLate(via, now.Sub(began)/2) {
 			l.noteLateReply(now)
 		}
 		if l.peer == to {
@@ -131,7 +135,7 @@ func (d *Service) HandleDetour(via swim.ID, question []byte) (outcomes []byte, e
 	}
 	defer l.unlock()
 	err = eachFrame(frames, func(f frame) error {
-		if f.kind == link.KindReceipt { // A search of release 0.12 may have these, and must not move the detour.
+		if f.kind == link.KindReceipt { // A comparison has these, and must not move the detour.
 			return l.takeReceipts(f)
 		}
 		by := l.arrive(l.openDetour())

@@ -10,11 +10,14 @@ import (
 // An uplink says whether the streams of this node fill its own link, which all lines share (rule
 // Q7). Probes would only add to that load, and a detour would send the same bytes over it again. Its
 // methods may be called concurrently.
+//
+// TODO: Requests of 50 kB are still sent twice, and time out, if more than about twenty share a
+// real fair queue of 256 kbit/s, or ten a simulated one of 128 kbit/s.
 type uplink struct{ fullUntil atomic.Int64 }
 
 // explains reports whether a full link explains why the stream of a call has brought no reply yet.
 func (u *uplink) explains(c *call, now swim.Instant) bool {
-	isUnderWay := c.progress == paths.Moving || c.progress == paths.Stuck
+	isUnderWay := c.progress != paths.Waiting && c.progress != paths.Failed
 	return isUnderWay && now < swim.Instant(u.fullUntil.Load())
 }
 

@@ -105,6 +105,9 @@ func (l *line) followPath(now swim.Instant) {
 	if next.Search != (paths.Search{}) {
 		l.search(next.Search)
 	}
+	if next.Comparison != (paths.Search{}) {
+		l.search(next.Comparison)
+	}
 	if next.Pipe {
 		l.dialPipe(now, false)
 	}

@@ -132,7 +132,7 @@ type Question struct {
 	// Stuck, if set, is called when no connection opens or none has opened within a second, and
 	// when an open stream has shown no progress for a few seconds. Without UDP, it is also called
 	// when the greeting is a second late, because a cut may have begun just after the connection.
-	Stuck func()
+	Stuck func(isConnected bool)
 	// Opened, if set, is called when a stream is ready to carry the question. It must not block.
 	Opened func()
 
@@ -167,7 +167,7 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 		report := func() {
 			s.report(to, hasData, true)
 			if stuck != nil {
-				stuck()
+				stuck(true)
 			}
 		}
 		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) }, report)
@@ -201,7 +201,7 @@ func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Que
 			isStuck := !isConnected.Load()
 			s.report(to, hasData, isStuck)
 			if stuck != nil && (isStuck || s.cfg.OnlyTCP) {
-				stuck()
+				stuck(!isStuck)
 			}
 		}
 		question.unopened = time.AfterFunc(slowOpening, report)

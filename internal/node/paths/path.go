@@ -74,6 +74,8 @@ type Step struct {
 	StreamProbe bool
 	// Search asks for a relay, unless it is zero. Its end is for [Path.NoteSearch].
 	Search Search
+	// Comparison is like Search, and runs beside it.
+	Comparison Search
 	// Pipe asks for a lasting stream, because small calls are about to need one.
 	Pipe bool
 	// HasMoved says that the open calls should be sent again, because their way has changed.
@@ -141,6 +143,9 @@ func (p *Path) NoteDatagram(size int, now swim.Instant) {
 // NoteStream notes a reply in a stream or a pipe.
 func (p *Path) NoteStream(now swim.Instant) {
 	p.noteStreamsWork(now)
+	// Only such a reply ends the pause between comparisons. Some probes pass on a full link too.
+	p.streams.comparisonDue = 0
+	p.streams.comparisonPause = 0
 	switch {
 	case !p.isTestingDatagrams(now):
 		p.endSilence(now)

@@ -25,6 +25,9 @@ type relays struct {
 type Search struct {
 	Relays  int
 	Timeout time.Duration
+	// IsComparison asks for a question that is too large for a datagram. If that passes in time, our
+	// own link is not what holds up the streams to the member.
+	IsComparison bool
 }
 
 const (
@@ -64,6 +67,10 @@ func (p *Path) searchRelay(now swim.Instant) {
 
 // NoteSearch notes the end of a search. via is the first member that has brought an answer, or zero.
 func (p *Path) NoteSearch(s Search, via swim.ID, now swim.Instant) {
+	if s.IsComparison {
+		p.noteComparison(via, now)
+		return
+	}
 	isGuess := s.Relays < fullSearch
 	if !isGuess {
 		p.relays.isSearching = false

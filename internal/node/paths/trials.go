@@ -80,7 +80,7 @@ func (p *Path) forgetUnconfirmed(now swim.Instant) {
 	if now.Sub(max(p.tested, p.streams.probed)) <= p.memory {
 		return
 	}
-	if !p.streams.hasStuck {
+	if !p.streams.hasStuck && !p.streams.isLinkFree {
 		p.streams.areBlocked = false
 	}
 	if p.state == Through && !p.IsSilent() {
