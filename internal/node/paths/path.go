@@ -106,7 +106,7 @@ func (p *Path) Way(fits bool) Way {
 		return Detour
 	case fits && p.usual == Direct:
 		return Datagram
-	case !fits && p.streams.areBlocked && p.relays.via != swim.ID{}:
+	case !fits && p.streams.areBlocked() && p.relays.via != swim.ID{}:
 		return Detour
 	}
 	return Stream
@@ -126,7 +126,7 @@ func (p *Path) NoteCall(now swim.Instant) {
 	if p.state != Direct {
 		p.probing.due = min(p.probing.due, p.probing.sent.Add(p.probePause()))
 	}
-	if p.streams.areBlocked {
+	if p.streams.areBlocked() {
 		p.probeStream(now)
 	}
 }

@@ -268,3 +268,23 @@ func TestAnArrivingCallDoesNotRenewAnUnconfirmedDetour(t *testing.T) {
 	d.NoteCall(d.now)
 	assert.Equal(t, "the way of a large call", d.Way(false), Stream)
 }
+
+// On a full link, one late handshake and one late probe look like a firewall.
+func TestATrialTakesPiecesOnlyAfterItsOwnStreamHasFailed(t *testing.T) {
+	cut := network{largestDatagram: room, relay: member(t, 2, 1)}
+	large := Trial{Size: 2 * room, Room: room}
+	d := newDriver(t)
+	firstWay := func() Way {
+		way, _ := d.firstWay(large, d.now)
+		return way
+	}
+	d.run(cut, large.Size, 5*time.Second)
+	assert.Equal(t, "the way of a line", d.Way(false), Detour)
+	assert.Equal(t, "the way of a trial after the probes", firstWay(), Stream)
+
+	d.noteAnswer(large, Datagram, swim.ID{}, true, d.now)
+	assert.Equal(t, "the way after its own stream has failed", firstWay(), Datagram)
+
+	d.run(cut, large.Size, 2*memory)
+	assert.Equal(t, "the way after more probes", firstWay(), Stream)
+}

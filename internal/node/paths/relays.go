@@ -96,7 +96,7 @@ func (p *Path) useRelay(via swim.ID, now swim.Instant) {
 	if p.probing.unanswered >= cutProbes && p.state != Through {
 		p.propose(Through, now)
 	}
-	p.pending.HasMoved = p.pending.HasMoved || p.streams.areBlocked
+	p.pending.HasMoved = p.pending.HasMoved || p.streams.areBlocked()
 }
 
 // NoteRelayed notes that something of the member has come through a third one. If that is a small

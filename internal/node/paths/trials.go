@@ -28,7 +28,13 @@ func (p *Path) firstWay(t Trial, now swim.Instant) (Way, swim.ID) {
 	}
 	fits := min(t.Size, t.Room) <= p.Room(t.Room)
 	way := p.Way(fits && !t.isLarge())
-	if t.isLarge() && p.state != Through && p.streams.areBlocked && fits && p.usual == Direct {
+	switch failed := p.streams.trialFailed; {
+	case !t.isLarge() || p.state == Through:
+	case failed == 0 || now.Sub(failed) > p.memory:
+		// A block that only probes have found may be a full link. Pieces would then hold up all other
+		// datagrams, and a comparison would pass although streams are slow.
+		way = Stream
+	case fits && p.usual == Direct:
 		way = Datagram // Pieces cost a third member nothing.
 	}
 	if way == Detour || (p.relays.left != 0 && now.Sub(p.relays.left) <= p.memory) {
@@ -57,7 +63,7 @@ func (p *Path) avoidOtherWays(t Trial, way Way, now swim.Instant) {
 	p.tested = now
 	switch {
 	case t.isLarge():
-		p.streams.areBlocked = true
+		p.streams.trialFailed = now
 		if way == Detour {
 			p.avoidSize(t.Room)
 		}
@@ -80,9 +86,7 @@ func (p *Path) forgetUnconfirmed(now swim.Instant) {
 	if now.Sub(max(p.tested, p.streams.probed)) <= p.memory {
 		return
 	}
-	if !p.streams.hasStuck && !p.streams.isLinkFree {
-		p.streams.areBlocked = false
-	}
+	p.streams.trialFailed = 0
 	if p.state == Through && !p.IsSilent() {
 		p.state = p.usual
 	}
