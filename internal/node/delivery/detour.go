@@ -27,15 +27,19 @@ const (
 	detourRoom = rpc.MaxSize - 1024
 	// maxDetourSenders is how many batches may be on their way through a third member.
 	maxDetourSenders = 4
+	// A comparison that has passed is repeated with confirmationSize bytes, which fill three TCP
+	// segments. A full fair queue passes up to two in one turn, which may come at once by chance.
+	confirmationSize = 4000
 )
 
 // search looks for a member that reaches the peer, in the background.
 func (l *line) search(s paths.Search) {
 	to := l.peer
-	question := l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
-	if s.IsComparison { // The padding is a list of receipts for no call.
-		padding := make([]byte, l.datagrams.room/numberSize*numberSize)
-		question = frame{kind: link.KindReceipt, rest: padding}.appendTo(question)
+	question := l.emptyBatch()
+	var confirmation []byte
+	if s.IsComparison {
+		question = l.paddedBatch(l.datagrams.room)
+		confirmation = l.paddedBatch(max(l.datagrams.room, confirmationSize))
 	}
 	var named []swim.ID
 	for _, c := range l.calls {
@@ -44,10 +48,17 @@ func (l *line) search(s paths.Search) {
 		}
 	}
 	l.cfg.Go(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+		searching, cancel := context.WithTimeout(ctx, s.Timeout)
 		defer cancel()
 		began := l.env.Clock()
-		via := l.cfg.Relays.FindRelay(ctx, to, question, named, s.Relays)
+		via := l.cfg.Relays.FindRelay(searching, to, question, named, s.Relays)
+		if via != (swim.ID{}) && s.IsComparison {
+			confirming, cancel := context.WithTimeout(ctx, s.Timeout)
+			defer cancel()
+			if _, err := l.cfg.Relays.CallThrough(confirming, via, to, confirmation, 0); err != nil {
+				via = swim.ID{}
+			}
+		}
 		l.mu.Lock()
 		defer l.unlock()
 		now := l.env.Clock()
@@ -58,6 +69,17 @@ func (l *line) search(s paths.Search) {
 			l.path.NoteSearch(s, via, now)
 		}
 	})
+}
+
+// emptyBatch returns a question for a detour that carries nothing.
+func (l *line) emptyBatch() []byte {
+	return l.appendMessage([]byte{forDetour}, frame{kind: link.KindBatch})
+}
+
+// paddedBatch is like emptyBatch, but larger than size. The padding lists receipts for no call.
+func (l *line) paddedBatch(size int) []byte {
+	padding := make([]byte, size/numberSize*numberSize)
+	return frame{kind: link.KindReceipt, rest: padding}.appendTo(l.emptyBatch())
 }
 
 // openDetour returns the route through the relay of the path.

@@ -11,10 +11,10 @@ import (
 // Q7). Probes would only add to that load, and a detour would send the same bytes over it again. Its
 // methods may be called concurrently.
 //
-// TODO: Requests of 50 kB can be sent twice, and time out, if more than twenty share a real fair
-// queue of 256 kbit/s, or ten a simulated one of 128 kbit/s. On the real queue, one late handshake
-// and a failed probe mark a member's streams as blocked. Comparisons through that member then take
-// datagrams, and pass. They need datagrams where TCP is blocked to all members.
+// TODO: Requests of 50 kB can be sent twice, and time out, if dozens share a fair queue of
+// 256 kbit/s, or ten share one of 128 kbit/s. On the first, datagrams can stall for long enough to
+// look like a cut. On the second, the streams outlast their watchdog. The system's count of
+// acknowledged bytes would show that they still move.
 type uplink struct{ fullUntil atomic.Int64 }
 
 // explains reports whether a full link explains why the stream of a call has brought no reply yet.

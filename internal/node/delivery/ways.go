@@ -170,6 +170,9 @@ func (l *line) noteProbeReply(isLate bool, now swim.Instant) {
 }
 
 // probeStream sends a probe over a stream in the background.
+//
+// TODO: The probe is small, so it passes a path that drops only large segments, and large calls
+// take no detour there. A padded one would add to the load of a full link.
 func (l *line) probeStream() {
 	to := l.peer
 	timeout := max(2*l.client.RoundTrip(), 2*l.client.RoundTrips().StreamTime(to))

@@ -46,8 +46,8 @@ const (
 // IsCrowded reports whether so many transfers of ours are running that they may fill the link. If
 // none has succeeded for a minute, they are more likely stuck. s may be nil.
 //
-// TODO: Forty requests of 50 kB share 256 kbit/s for longer than that minute, and the node may then
-// report a problem with its streams although they work.
+// TODO: While more than twenty requests of 50 kB share a fair queue of 256 kbit/s, the node may
+// still report a problem with its streams although they work.
 func (s *Streams) IsCrowded() bool {
 	return s != nil && s.asking.Load() > maxSharing && time.Since(*s.moved.Load()) < time.Minute
 }
