@@ -53,7 +53,8 @@ func (l *line) search(s paths.Search) {
 		began := l.env.Clock()
 		via := l.cfg.Relays.FindRelay(searching, to, question, named, s.Relays)
 		if via != (swim.ID{}) && s.IsComparison {
-			confirming, cancel := context.WithTimeout(ctx, s.Timeout)
+			// The larger question needs more time on a link that is narrow but free.
+			confirming, cancel := context.WithTimeout(ctx, 2*s.Timeout)
 			defer cancel()
 			if _, err := l.cfg.Relays.CallThrough(confirming, via, to, confirmation, 0); err != nil {
 				via = swim.ID{}
