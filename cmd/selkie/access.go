@@ -130,7 +130,7 @@ func compareAccess(ctx context.Context, c *client.Client, timeout time.Duration)
 	return report, err == nil, err
 }
 
-// findingRows returns a row for each finding, and another for its remedy.
+// findingRows returns a row for each finding, and another for each line of its remedy.
 func findingRows(findings []doctor.Finding) (rows [][]string) {
 	for _, f := range findings {
 		level := string(f.Level)
@@ -138,8 +138,8 @@ func findingRows(findings []doctor.Finding) (rows [][]string) {
 			level = strings.ToUpper(level)
 		}
 		rows = append(rows, []string{level, f.Check, f.Text})
-		if f.Remedy != "" {
-			rows = append(rows, []string{"", "", "do: " + f.Remedy})
+		for line := range strings.Lines(f.Remedy) {
+			rows = append(rows, []string{"", "", "do: " + strings.TrimSuffix(line, "\n")})
 		}
 	}
 	return rows

@@ -110,7 +110,11 @@ func healthSection(o explain.Overview) topSection {
 	if o.Level.Rank() > 0 {
 		headline = strings.ToUpper(string(o.Level)) + ": " + headline
 	}
-	return topSection{head: [][]string{{o.Title}, {headline}, {o.Summary}}, rows: oneColumn(o.Findings)}
+	var findings []string
+	for _, finding := range o.Findings {
+		findings = append(findings, strings.Split(finding, "\n")...)
+	}
+	return topSection{head: [][]string{{o.Title}, {headline}, {o.Summary}}, rows: oneColumn(findings)}
 }
 
 // zoneSection puts as many zones side by side as fit in a width.

@@ -41,8 +41,8 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: 'Members of {{ $labels.job }} have the maps of different clusters, so writes reach only one side'
-      description: "'selkie doctor' names the other side, and the commands that merge the maps or give up those of one side."
+      summary: 'A member of {{ $labels.job }} may have the maps of another cluster, and stays away from a seed or a caller'
+      description: "'selkie doctor' on the member with the problem unrelated names the other side, and the commands that merge the maps or give up those of one side."
   - alert: SelkieMembersMissing
     expr: min by (job) (selkie_members{state="alive", exported_state=""} or selkie_members{exported_state="alive"}) < count by (job) (selkie_build_info)
     for: 2m

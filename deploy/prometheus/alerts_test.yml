@@ -30,8 +30,8 @@ tests:
     exp_alerts:
     - exp_labels: {job: selkie, severity: critical}
       exp_annotations:
-        summary: Members of selkie have the maps of different clusters, so writes reach only one side
-        description: "'selkie doctor' names the other side, and the commands that merge the maps or give up those of one side."
+        summary: A member of selkie may have the maps of another cluster, and stays away from a seed or a caller
+        description: "'selkie doctor' on the member with the problem unrelated names the other side, and the commands that merge the maps or give up those of one side."
   - {eval_time: 20m, alertname: SelkieMapsUnrelated}
 
 - name: a split cluster

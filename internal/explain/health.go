@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/escape"
 )
 
 // A Health is the overall status of a cluster, as one agent sees it. The web UI's headline, 'selkie
@@ -117,17 +118,23 @@ const maxHealthScore = 2
 
 // concerns returns the concerns that follow from the status of the agent itself.
 func (a Agent) concerns(isAlone bool) (all []concern.Concern) {
+	staysOutside := false // If so, a problem says already why the agent is not ready.
 	for _, p := range a.Problems {
 		if p.Kind == "leader-unfounded" && a.NotReady != "" {
 			continue // The group may well exist in the cluster that this agent has not joined.
 		}
 		worst := slices.MaxFunc(p.Concerns(), func(a, b concern.Concern) int { return a.Level.Rank() - b.Level.Rank() })
-		all = append(all, worst.With("This agent reports: "+p.Text))
+		text := p.Text
+		if p.Kind == "unrelated" { // Each command gets a line of its own.
+			text = escape.Visible(worst.Text) + ".\n" + worst.Remedy
+			staysOutside = isAlone
+		}
+		all = append(all, worst.With("This agent reports: "+text))
 	}
 	hasFailure := func(area concern.Area) bool {
 		return slices.ContainsFunc(all, func(c concern.Concern) bool { return c.Area == area && c.Level.Rank() >= concern.Failure.Rank() })
 	}
-	if a.NotReady != "" && !hasFailure(concern.AreaMembers) {
+	if a.NotReady != "" && !staysOutside && !hasFailure(concern.AreaMembers) {
 		all = append(all, concern.NotReady.With("This agent is not ready: "+a.NotReady+"."))
 	}
 	// The agent reports a lost quorum of lease voters only after a few seconds, so cover the time

@@ -114,9 +114,6 @@ func (c *cluster) start(h *host) *process {
 	c.isCalm.Store(false)
 	sleep(2 * time.Millisecond)
 	h.starts++
-	if h.starts > 1 && len(c.maps.writes) == 0 {
-		c.hasRestartedEmpty = true
-	}
 	p := &process{name: fmt.Sprint(h.name, h.starts), host: h, started: time.Now(), reported: map[selkie.ProblemKind]bool{}}
 	hooks := testhook.Hooks{Now: h.now, Write: p.disk.write, Interfaces: noInterfaces, NarrowTree: c.isRelayed && !c.isLarge()}
 	hooks.Built = func(parts ...any) { p.takeParts(&c.repairs, parts) }

@@ -36,6 +36,9 @@ func TestFirstRolloutOfTheProductionGuideWaitsForEachMachine(t *testing.T) {
 	for _, m := range all {
 		m.network.Run(t, "", "ip", "link", "set", "eth0", "up")
 		m.startGuideAgent("--config", "/etc/agent.toml")
+		if m == all[0] {
+			assert.Equal(t, "what init says", m.run("selkie", "init"), "started a new cluster")
+		}
 		m.run("selkie", "wait", "--ready", "--timeout", "30s")
 		m.run("selkie", "map", "set", "installed", m.name, "yes")
 	}

@@ -178,16 +178,19 @@ func (d *Finder) isMerelySlow(s *source, c *seedset.Contact, wait time.Duration)
 func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 	ctx, cancel := context.WithTimeout(s.ctx, seedset.Timeout/2)
 	defer cancel()
-	for isKnown := false; !isKnown; {
+	for isLast := false; !isLast; {
 		var question []byte
 		d.during(s, func() {
-			if isKnown = c.Member != (swim.ID{}); isKnown {
+			isKnown := c.Member != (swim.ID{})
+			// A member that has not passed its screen is still asked, to notice when it stops.
+			isLast = isKnown || s.screening.hasAnswer(c.ID.Addr())
+			if isKnown {
 				question = d.announcement(c.Member)
-			} else if !s.screening.hasAnswer(c.ID.Addr()) {
+			} else {
 				question = link.AppendMessage(nil, link.KindWho, d.core.Self().ID, c.ID)
 			}
 		})
-		if question == nil { // The source is no longer in use, or the member has not passed its screen.
+		if question == nil { // The source is no longer in use.
 			return nil
 		}
 		err := d.requests.Streams().AskAddress(ctx, c.ID.Addr().AddrPort(), question, func(m link.Message) error {

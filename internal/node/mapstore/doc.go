@@ -2,6 +2,6 @@
 // each open map that can be read without a lock, feeds the watchers, and reports the problems of
 // the maps.
 //
-// [Store.Diagnose] and [Store.DiagnoseStrangers] run on the loop. Any goroutine may call the other
-// methods, but the watches wait, and so must not run on the loop.
+// [Store.Diagnose] runs on the loop. Any goroutine may call the other methods, but the watches
+// wait, and so must not run on the loop.
 package mapstore

@@ -21,11 +21,15 @@ func agent(e *Evidence) (found []Finding) {
 		if len(e.Problems) == 0 || len(e.Problems) == 1 && e.hasProblem(selkie.ProblemPaused) { // A pause is never the reason.
 			f.Remedy = concern.NotReady.Remedy
 		}
-		// The problem with seeds, which follows, has the same details as the reason.
-		if e.NotReady != "" && !e.hasProblem(selkie.ProblemNoSeed) {
-			f.Text += ": " + e.NotReady
-		} else if e.NotReady != "" {
+		// These two problems, which follow, have the same details as the reason.
+		switch {
+		case e.NotReady == "":
+		case e.hasProblem(selkie.ProblemUnrelated):
+			f.Text += ", because it stays outside the cluster"
+		case e.hasProblem(selkie.ProblemNoSeed):
 			f.Text += ", because it has reached no seed"
+		default:
+			f.Text += ": " + e.NotReady
 		}
 		found = append(found, f)
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has the questions and answers between members that have not joined each other.
+// This file has the questions and answers between members that have not joined each other. None of
+// its functions runs on the loop.
 
 // compare asks a member for its entries of our keys. It may return findings beside an error.
 func (j *Judge) compare(ctx context.Context, at netip.AddrPort, member swim.ID) (search *replica.ConflictSearch, err error) {
@@ -29,6 +30,14 @@ func (j *Judge) compare(ctx context.Context, at netip.AddrPort, member swim.ID) 
 func (j *Judge) isEmpty(ctx context.Context, at netip.AddrPort, member swim.ID) bool {
 	answer, err := j.askStranger(ctx, at, member, replica.AskIfEmpty())
 	return err == nil && replica.IsEmpty(answer)
+}
+
+// tellChoice tells a member that a join has decided to merge our maps with its own, in case it has
+// moved and would keep us out. The message is a question without a body. If it is lost, the member
+// decides by its own comparison.
+func (j *Judge) tellChoice(at netip.AddrPort, member swim.ID) {
+	_, err := j.askStranger(j.cfg.Loop.Context(), at, member, nil)
+	j.cfg.Loop.LogDropped(err)
 }
 
 // strangerTime is how long a member of another cluster has for one answer.
@@ -54,9 +63,13 @@ func (j *Judge) askStranger(ctx context.Context, at netip.AddrPort, member swim.
 func (j *Judge) AnswerStranger(s *link.Stream, m link.Message) error {
 	var answer []byte
 	var err error
-	j.cfg.Maps.With(func(store *replica.Store) {
-		answer, err = store.AnswerStranger(j.cfg.Now(), m.Body)
-	})
+	if len(m.Body) == 0 {
+		j.pass(m.From)
+	} else {
+		j.cfg.Maps.With(func(store *replica.Store) {
+			answer, err = store.AnswerStranger(j.cfg.Now(), m.Body)
+		})
+	}
 	if err != nil {
 		return err
 	}

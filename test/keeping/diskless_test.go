@@ -9,11 +9,10 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 )
 
-// This file checks saved copies that are not fixed yet, and therefore merge with some others (rules
-// K1 and K2).
+// This file checks clusters that have or had members without their disks (rules K1 to K3).
 
-// provisionalCluster starts three members with disks, of a cluster that one without has started.
-func (w *world) provisionalCluster(options ...option) []*member {
+// clusterOfDisklessFounder starts three members with disks, which join a member without one.
+func (w *world) clusterOfDisklessFounder(options ...option) []*member {
 	all := []*member{w.start(3, options...)}
 	for i := range 3 {
 		all = append(all, w.start(i, append(options, w.ownDisk, seeds(0, 1, 2, 3))...))
@@ -25,9 +24,9 @@ func (w *world) provisionalCluster(options ...option) []*member {
 	return all[1:]
 }
 
-func TestAnExperimentWithAMemberWithoutDiskStaysOutOfAYoungCluster(t *testing.T) {
+func TestAnExperimentWithAMemberWithoutDiskStaysOutOfACluster(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		cluster := w.provisionalCluster()
+		cluster := w.clusterOfDisklessFounder()
 		agent := w.start(5, w.home(5))
 		program := w.start(6, seeds(5))
 		assert.Must(t, program.WaitReady(t.Context()))
@@ -51,7 +50,7 @@ func TestWritesUnderTheSeedsOfAnotherSiteStayOutOfACluster(t *testing.T) {
 	})
 }
 
-// The other members have no disks, so they forget the IDs when they get the new key.
+// The other members have no disks, so they lose the maps when they get the new key.
 func TestAMemberThatHasMissedAChangeOfKeysKnowsItsFormerMembers(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		key := nodetest.WithKeys(selkie.NewKey())
@@ -123,7 +122,7 @@ func TestAProgramThatWaitsInJoinStartsNoCluster(t *testing.T) {
 
 func TestAnExperimentStaysApartThroughRestartsWithAnySeeds(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		cluster := w.provisionalCluster()
+		cluster := w.clusterOfDisklessFounder()
 		w.start(6, seeds(5))
 		w.experiment(5, w.home(5))
 		w.cutOff(6)

@@ -9,11 +9,11 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// This file checks which facts relate two provisional copies that share no ID (rule K2).
+// This file checks experiments of two machines, and members that were away (rules K2 to K5).
 
-// provisionalExperiment runs a second cluster on two machines with disks, beside a program without
+// experimentOfTwo runs a second cluster on two machines with disks, beside a program without
 // one. Its rate is later than that of a cluster that was started before.
-func (w *world) provisionalExperiment(disk func(machine int) option) (first, second *member) {
+func (w *world) experimentOfTwo(disk func(machine int) option) (first, second *member) {
 	program := w.start(7)
 	first = w.start(5, disk(5), seeds(7))
 	second = w.start(6, disk(6), seeds(5))
@@ -34,10 +34,10 @@ func withEachKindOfDisk(t *testing.T, test func(*testing.T, *world, func(machine
 	})
 }
 
-func TestAProvisionalExperimentThatGetsTheSeedsOfAYoungClusterOverwritesNothing(t *testing.T) {
+func TestAnExperimentOfTwoThatGetsTheSeedsOfAClusterOverwritesNothing(t *testing.T) {
 	withEachKindOfDisk(t, func(t *testing.T, w *world, disk func(int) option) {
-		cluster := w.provisionalCluster()
-		first, second := w.provisionalExperiment(disk)
+		cluster := w.clusterOfDisklessFounder()
+		first, second := w.experimentOfTwo(disk)
 		second.leave()
 		first.leave()
 		first = w.start(5, disk(5), seeds(0))
@@ -64,10 +64,10 @@ func TestAProvisionalExperimentThatGetsTheSeedsOfAYoungClusterOverwritesNothing(
 	})
 }
 
-func TestAMemberThatMovesDoesNotLinkARunningExperimentToAYoungCluster(t *testing.T) {
+func TestAMemberThatMovesDoesNotLinkARunningExperimentToACluster(t *testing.T) {
 	withEachKindOfDisk(t, func(t *testing.T, w *world, disk func(int) option) {
-		cluster := w.provisionalCluster()
-		first, second := w.provisionalExperiment(disk)
+		cluster := w.clusterOfDisklessFounder()
+		first, second := w.experimentOfTwo(disk)
 		first.kill()
 		first = w.start(5, disk(5), seeds(0))
 		time.Sleep(2 * time.Minute)
@@ -76,10 +76,10 @@ func TestAMemberThatMovesDoesNotLinkARunningExperimentToAYoungCluster(t *testing
 	})
 }
 
-func TestJoinDoesNotMergeTwoYoungClustersThatDisagree(t *testing.T) {
+func TestJoinDoesNotMergeTwoClustersThatDisagree(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		cluster := w.provisionalCluster()
-		first, second := w.provisionalExperiment(w.disk)
+		cluster := w.clusterOfDisklessFounder()
+		first, second := w.experimentOfTwo(w.disk)
 		err := cluster[0].Join(w.within(time.Minute), addr(5).String())
 		assert.Equal(t, "the join is refused", errors.Is(err, selkie.ErrUnrelatedMaps), true)
 		time.Sleep(time.Minute)
@@ -115,10 +115,10 @@ func TestAStragglerKnowsASeedThatHasOnlyLaterValues(t *testing.T) {
 	})
 }
 
-func TestAnExperimentOverwritesNothingInAYoungClusterThatHasItAsASeed(t *testing.T) {
+func TestAnExperimentOverwritesNothingInAClusterThatHasItAsASeed(t *testing.T) {
 	withEachKindOfDisk(t, func(t *testing.T, w *world, disk func(int) option) {
-		cluster := w.provisionalCluster()
-		first, second := w.provisionalExperiment(disk)
+		cluster := w.clusterOfDisklessFounder()
+		first, second := w.experimentOfTwo(disk)
 		stopAll([]*member{second, first, cluster[0]})
 		first = w.start(5, disk(5), seeds(0, 1, 2, 5))
 		cluster[0] = w.start(0, w.ownDisk, seeds(0, 1, 2, 5))
