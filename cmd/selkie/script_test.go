@@ -71,6 +71,7 @@ func runScripts(t *testing.T, dir string) {
 		WorkdirRoot: clitest.SocketDir(t),
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, ".state"))
+			env.Setenv("STATE_DIRECTORY", filepath.Join(env.WorkDir, ".packaged", "selkie"))
 			return setErrorTexts(env)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

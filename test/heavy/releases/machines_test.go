@@ -40,9 +40,13 @@ func newDay(t *testing.T, v *Version, result *outcome) *day {
 	return d
 }
 
-// homeIn returns the variables that keep agents and commands out of the user's own home.
+// homeIn returns the variables that keep agents and commands out of the user's own home, and out
+// of the directory of an installed package.
 func homeIn(dir string) []string {
-	return []string{"HOME=" + dir, "XDG_STATE_HOME=" + filepath.Join(dir, "state")}
+	return []string{
+		"HOME=" + dir, "XDG_STATE_HOME=" + filepath.Join(dir, "state"),
+		"STATE_DIRECTORY=" + filepath.Join(dir, "packaged", "selkie"),
+	}
 }
 
 // web returns the machines from web-first to web-last.

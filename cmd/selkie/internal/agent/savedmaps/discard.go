@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
@@ -16,6 +18,11 @@ import (
 
 // ErrRunning means that an agent has locked a directory.
 var ErrRunning = errors.New("a running agent uses the directory")
+
+// An OwnerError means that only the owner of a directory can discard its maps.
+type OwnerError struct{ Dir string }
+
+func (e *OwnerError) Error() string { return e.Dir + " belongs to another user" }
 
 // discardPatience is how long Discard waits for an agent that is stopping. It is shorter than
 // stopTime, because a user waits for the refusal.
@@ -61,11 +68,14 @@ func lockOwn(dir string, log *slog.Logger) (unlock func(), err error) {
 	case isMissing(mapsPath(dir)) && isMissing(filepath.Join(dir, statefile.LockName)):
 		return func() {}, nil
 	case os.Geteuid() == 0 && safefile.Owner(info) != 0: // The agent could not read files of root.
-		return nil, fmt.Errorf("%s belongs to the user %d: run the command as that user", dir, safefile.Owner(info))
+		return nil, &OwnerError{dir}
 	}
 	unlock, err = lock(dir, discardPatience, log)
-	if errors.Is(err, durable.ErrLocked) {
+	switch {
+	case errors.Is(err, durable.ErrLocked):
 		return nil, fmt.Errorf("%w %s", ErrRunning, dir)
+	case errors.Is(err, fs.ErrPermission) && safefile.Owner(info) != os.Geteuid():
+		return nil, &OwnerError{dir}
 	}
 	return unlock, err
 }
@@ -96,4 +106,35 @@ func resetState(dir string) error {
 	rest := emptyState(saved.Cluster)
 	rest.DroppedKeys = saved.DroppedKeys
 	return storeState(dir, rest)
+}
+
+// Contents describes the files of a directory that hold values of maps.
+type Contents struct {
+	HasMaps bool     // HasMaps says that an agent would load maps from the directory.
+	Copies  []string // Copies has the paths of the files that hold values, but that no agent loads.
+}
+
+// Inspect lists the files with values in a directory, which need not exist. It changes nothing.
+// After an error, the directory may have more than the result says.
+func Inspect(dir string) (found Contents, err error) {
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Contents{}, nil
+	}
+	for _, file := range files {
+		switch name := file.Name(); {
+		case name == statefile.MapsName:
+			found.HasMaps = true
+		case isCopy(name):
+			found.Copies = append(found.Copies, filepath.Join(dir, name))
+		}
+	}
+	return found, err
+}
+
+// isCopy reports whether a file is a backup of the maps, or what a crash has left of a backup or a
+// rewrite. Names such as maps.json do not count, because the user is told how to delete the copies.
+func isCopy(name string) bool {
+	const backup = statefile.MapsName + ".aside-"
+	return strings.HasPrefix(name, backup) || strings.HasPrefix(name, "."+backup) || name == statefile.MapsName+".new"
 }

@@ -1,5 +1,6 @@
 // Package savedmaps works on the saved maps of directories that no node has open. [Prepare] gives a
-// new data directory the maps of the agent's default directory, and [Discard] sets maps aside.
+// new data directory the maps of the agent's default directory, [Discard] sets maps aside, and
+// [Inspect] finds the files that still hold values.
 //
 // It has no state of its own. Each function locks the directories that it changes, as a node does.
 package savedmaps

@@ -72,6 +72,15 @@ func stateDirectory() string {
 	return dirs[max(0, slices.IndexFunc(dirs, func(dir string) bool { return filepath.Base(dir) == "selkie" }))]
 }
 
+// PackagedDir returns the data directory of the supplied unit, which need not exist. It is for
+// commands, which may run in another unit, and therefore ignores state directories of other names.
+func PackagedDir() string {
+	if dir := stateDirectory(); filepath.Base(dir) == stateDirName {
+		return dir
+	}
+	return unitStateDir
+}
+
 // hasData reports whether an agent has saved something in a directory. A key file or a lock does
 // not count.
 func hasData(dir string) bool {

@@ -83,3 +83,12 @@ func TestAgentThatIsRunByHandPointsToTheKeyBesideItsFile(t *testing.T) {
 	clitest.WantTexts(t, said, "systemctl start selkie", "--key-file "+key)
 	assert.Equal(t, "advice to make another key", strings.Contains(said, "keygen"), false)
 }
+
+func TestCommandInAnotherUnitStillFindsThePackagesDirectory(t *testing.T) {
+	for variable, want := range map[string]string{"": unitStateDir, "/var/lib/builder": unitStateDir, "/srv/selkie": "/srv/selkie"} {
+		t.Setenv("STATE_DIRECTORY", variable)
+		if got := PackagedDir(); got != want {
+			t.Errorf("with STATE_DIRECTORY=%s the directory is %s, want %s", variable, got, want)
+		}
+	}
+}
