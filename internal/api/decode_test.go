@@ -13,6 +13,7 @@ import (
 
 // requests has the type of each body.
 var requests = map[string]reflect.Type{
+	"init": reflect.TypeFor[InitRequest](),
 	"join": reflect.TypeFor[JoinRequest](), "tags": reflect.TypeFor[TagsRequest](), "send": reflect.TypeFor[SendRequest](),
 	"broadcast": reflect.TypeFor[BroadcastRequest](), "query": reflect.TypeFor[QueryRequest](), "ping": reflect.TypeFor[PingRequest](),
 	"forget": reflect.TypeFor[ForgetRequest](), "write": reflect.TypeFor[WriteRequest](), "use": reflect.TypeFor[KeyRequest](),
@@ -144,6 +145,7 @@ var clearRequests = [][3]string{
 	{"send", `{"to":"10.0.0.1","payload_text":"1"}`, `"payload":"MQ=="`},
 	{"broadcast", `{"payload_text":"1"}`, `"payload":"MQ=="`},
 	{"join", `{"seeds":[" a ","b c"],"timeout_seconds":1}`, `["a","b c"]`},
+	{"init", `{"timeout_seconds":1}`, `"timeout_seconds":1`},
 	{"join", `{"seeds":["dns+a:1"],"timeout_seconds":1}`, `["dns+a:1"]`},
 	{"tags", `{}`, `{}`},
 	{"tags", `{"set":{"Zone":"A","zone":""},"unset":null,"by":"me"}`, `{"set":{"Zone":"A","zone":""}}`},
