@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -25,7 +26,23 @@ import (
 
 // TestMain lets this program be run as selkie, by scripts and by the demo.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"selkie": main, "selkie-ahead": withClock(48 * time.Hour), "selkie-behind": withClock(-48 * time.Hour)})
+	testscript.Main(inOwnHome{m}, map[string]func(){"selkie": main, "selkie-ahead": withClock(48 * time.Hour), "selkie-behind": withClock(-48 * time.Hour)})
+}
+
+// inOwnHome runs the tests with a private home directory. Agents without a key meet only through
+// one, and that of the caller may be missing or another user's, as under "sudo -E".
+type inOwnHome struct{ *testing.M }
+
+func (m inOwnHome) Run() int {
+	home, err := os.MkdirTemp("", "home")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(home)
+	if err := errors.Join(os.Setenv("HOME", home), os.Setenv("USERPROFILE", home)); err != nil {
+		panic(err)
+	}
+	return m.M.Run()
 }
 
 // withClock returns a main function whose node has a wrong clock.
@@ -72,6 +89,8 @@ func runScripts(t *testing.T, dir string) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, ".state"))
 			env.Setenv("STATE_DIRECTORY", filepath.Join(env.WorkDir, ".packaged", "selkie"))
+			env.Setenv("HOME", os.Getenv("HOME"))
+			env.Setenv("USERPROFILE", os.Getenv("USERPROFILE"))
 			return setErrorTexts(env)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

@@ -13,7 +13,7 @@ import (
 
 // The example joins a member over a real socket, sees it leave, and leaves itself.
 func TestExampleJoinsAndLeaves(t *testing.T) {
-	other, err := selkie.Start(t.Context(), selkie.Config{Wire: selkie.WireFoca})
+	other, err := selkie.Start(t.Context(), selkie.Config{Wire: selkie.WireFoca, Insecure: true})
 	if err != nil {
 		t.Fatal(err)
 	}

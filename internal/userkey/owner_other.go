@@ -2,14 +2,11 @@
 
 package userkey
 
-import (
-	"io/fs"
-	"os"
-)
+import "io/fs"
 
-// checkOwn fails if a file is missing. On Windows, the files in a home directory inherit an access
-// list that keeps other users out.
-func checkOwn(path string, _ fs.FileMode) error {
-	_, err := os.Stat(path)
-	return err
-}
+// homeVariable is the environment variable that names the home directory.
+const homeVariable = "USERPROFILE"
+
+// checkOwn accepts every file. On Windows, the files in a home directory inherit an access list
+// that keeps other users out.
+func checkOwn(string, fs.FileInfo, fs.FileMode) error { return nil }

@@ -9,12 +9,11 @@ import (
 	"syscall"
 )
 
+// homeVariable is the environment variable that names the home directory.
+const homeVariable = "HOME"
+
 // checkOwn fails unless a file belongs to the user of this process, and lacks some permissions.
-func checkOwn(path string, forbidden fs.FileMode) error {
-	info, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
+func checkOwn(path string, info fs.FileInfo, forbidden fs.FileMode) error {
 	stat, hasOwner := info.Sys().(*syscall.Stat_t)
 	switch {
 	case !hasOwner || int64(stat.Uid) != int64(os.Geteuid()):

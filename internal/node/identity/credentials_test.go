@@ -8,6 +8,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/internal/userkey"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -53,6 +54,14 @@ func TestUnreadablePayloadWithOurKeyIsAnotherVersion(t *testing.T) {
 
 func TestCredentialsSayThatThereIsNoKey(t *testing.T) {
 	assert.Equal(t, "text", (&Credentials{cluster: "blue"}).String(), `cluster "blue", no key`)
+}
+
+func TestOnlyAKeyThatWasGivenHidesTheHintAtTheDefaultClusters(t *testing.T) {
+	c := NewCredentials("default", []sealed.Key{parttest.KeyA}, tcplink.UDP)
+	assert.Equal(t, "the hint with a given key", c.DefaultClusterHint(), "")
+	c.UseUserKey(parttest.KeyA, userkey.Source{Path: "file"})
+	assert.Equal(t, "the hint with the key of the user", c.DefaultClusterHint(), defaultClusters)
+	assert.Equal(t, "text", c.String(), `cluster "default", key `+parttest.KeyA.ID().String()+" from file")
 }
 
 // sealedFor returns the datagrams of a node with a key, and what they send.

@@ -3,6 +3,7 @@ package keyring
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,13 +32,17 @@ func (k *Keyring) Routes(changing sync.Locker) server.Routes {
 	}
 }
 
-// hasKeys reports whether the agent has keys, and refuses the request otherwise.
+// hasKeys reports whether the agent has a key file, and refuses the request otherwise.
 func (h routes) hasKeys(w http.ResponseWriter) bool {
-	has := h.keys.HasFile()
-	if !has {
-		server.Refuse(w, http.StatusConflict, "the agent has no keys: it was started without --key-file; 'selkie help keys' says how a running cluster gets its first key")
+	if h.keys.HasFile() {
+		return true
 	}
-	return has
+	why := "the agent has no keys: it was started without --key-file; 'selkie help keys' says how a running cluster gets its first key"
+	if slices.ContainsFunc(h.keys.node.Keys(), func(k selkie.KeyStatus) bool { return k.Held }) {
+		why = "the agent was started without --key-file, and uses the key of its user: to manage keys, restart all members with a key file"
+	}
+	server.Refuse(w, http.StatusConflict, why)
+	return false
 }
 
 func (h routes) getKeys(w http.ResponseWriter, _ *http.Request) {

@@ -26,6 +26,11 @@ var reloadable = []string{
 // need a restart.
 func (v *validator) keepSecrets(next *Plan) (err error) {
 	switch used := v.running.keys; {
+	case v.started.usesUserKey():
+		if next.keys != nil {
+			v.warn("the key file is not used yet, because this agent has the key of its user: restart all members with the file")
+		}
+		next.keys = nil
 	case used == nil:
 		if !slices.Contains(next.node.Keys, selkie.NoKey()) { // Otherwise the cluster is getting its first key.
 			if next.keys != nil {

@@ -94,7 +94,7 @@ func (v *validator) validate(ctx context.Context) (*Plan, error) {
 	}
 	steps := []func(context.Context, *Plan) error{
 		v.addresses, v.protocol, v.seeds, v.warnOfLoopback, v.leases, v.services, v.dns, v.admin, v.lesserTokens, v.hooks,
-		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse, v.warnOfIdleSettings,
+		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.focaOnLoopback, v.rehearse, v.warnOfIdleSettings,
 	}
 	for _, step := range steps {
 		if err := step(ctx, p); err != nil {
@@ -185,6 +185,20 @@ func (s *Settings) checkNetwork(bind netip.AddrPort) error {
 	return nil
 }
 
+// focaOnLoopback fails unless the operator trusts the other users of the machine. It follows the
+// steps that refuse settings which foca lacks, because no flag helps against those.
+func (v *validator) focaOnLoopback(_ context.Context, p *Plan) error {
+	if p.node.Wire.Foreign() && !v.set.insecure {
+		return exit.Errorf(exit.Usage, "other users of this machine can reach %v, and packets of foca cannot be encrypted: add --insecure if you trust every user", p.bind)
+	}
+	return nil
+}
+
+// usesUserKey reports whether the node of a valid plan takes the key of its user.
+func (p *Plan) usesUserKey() bool {
+	return !p.set.insecure && p.set.keyFile == "" && !p.set.transport.isTLS()
+}
+
 func (v *validator) protocol(_ context.Context, p *Plan) (err error) {
 	p.node.Protocol, err = v.set.protocol()
 	return err
@@ -272,6 +286,9 @@ func (v *validator) rehearse(ctx context.Context, p *Plan) error {
 	cfg := p.node
 	if cfg.Transport, err = v.rehearseTransport(conn, p); err != nil {
 		return err
+	}
+	if p.usesUserKey() { // A node in memory takes none by itself, and a key needs room in each packet.
+		cfg.Keys = []selkie.Key{selkie.NewKey()}
 	}
 	cfg.Advertise = ""
 	cfg.DataDir = ""

@@ -24,7 +24,6 @@ type inpcb struct {
 	socketType uint16 // This is so_type, which is zero if the block has outlived its socket.
 	options    uint16
 	state      uint16
-	user       uint32
 	process    uint32
 }
 
@@ -38,7 +37,6 @@ func (p inpcb) socket() (Socket, bool) {
 		Local:       p.addr(p.localIP, p.localPort),
 		IsListening: p.options&optionListen != 0,
 		IsV6Only:    p.versions&flagIPv4 == 0,
-		User:        p.user,
 		Process:     p.process,
 	}
 	if p.remotePort != [2]byte{} {

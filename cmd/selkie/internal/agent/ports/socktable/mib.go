@@ -17,7 +17,6 @@ const (
 type mibLayout struct {
 	size, ipSize       int
 	localIP, localPort int
-	process            int
 
 	// Only rows of TCP have the remaining fields.
 	isTCP                       bool
@@ -28,15 +27,15 @@ type mibLayout struct {
 // MIB_UDP6ROW_OWNER_PID.
 var (
 	mibTCP4 = mibLayout{
-		size: 24, ipSize: 4, localIP: 4, localPort: 8, process: 20,
+		size: 24, ipSize: 4, localIP: 4, localPort: 8,
 		isTCP: true, state: 0, remoteIP: 12, remotePort: 16,
 	}
 	mibTCP6 = mibLayout{
-		size: 56, ipSize: 16, localIP: 0, localPort: 20, process: 52,
+		size: 56, ipSize: 16, localIP: 0, localPort: 20,
 		isTCP: true, state: 48, remoteIP: 24, remotePort: 44,
 	}
-	mibUDP4 = mibLayout{size: 12, ipSize: 4, localIP: 0, localPort: 4, process: 8}
-	mibUDP6 = mibLayout{size: 28, ipSize: 16, localIP: 0, localPort: 20, process: 24}
+	mibUDP4 = mibLayout{size: 12, ipSize: 4, localIP: 0, localPort: 4}
+	mibUDP6 = mibLayout{size: 28, ipSize: 16, localIP: 0, localPort: 20}
 )
 
 // parse returns the sockets of a table, which unused bytes may follow.
@@ -57,10 +56,7 @@ func (l mibLayout) parse(table []byte) ([]Socket, error) {
 }
 
 func (l mibLayout) decode(row []byte) Socket {
-	s := Socket{
-		Local:   l.addr(row[l.localIP:], row[l.localPort:]),
-		Process: binary.LittleEndian.Uint32(row[l.process:]),
-	}
+	s := Socket{Local: l.addr(row[l.localIP:], row[l.localPort:])}
 	if !l.isTCP {
 		return s
 	}

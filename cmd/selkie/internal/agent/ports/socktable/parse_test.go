@@ -35,7 +35,7 @@ func rowsOfFixtures(process uint32) []Socket {
 		{Local: at("127.0.0.1:8")},
 	}
 	for i := range rows {
-		rows[i].User, rows[i].Process = fixtureUser, process
+		rows[i].Process = process
 	}
 	return rows
 }
@@ -89,22 +89,22 @@ func TestTablesOfWindowsAreRead(t *testing.T) {
 	}{
 		{
 			mibTCP4, mibTable(dword(listening), ip4, port, peer4, peerPort, process),
-			Socket{Local: at("127.0.0.1:258"), IsListening: true, Process: 44},
+			Socket{Local: at("127.0.0.1:258"), IsListening: true},
 		},
 		{
 			mibTCP4, mibTable(dword(established), ip4, port, peer4, peerPort, process),
-			Socket{Local: at("127.0.0.1:258"), Remote: at("127.0.0.2:259"), Process: 44},
+			Socket{Local: at("127.0.0.1:258"), Remote: at("127.0.0.2:259")},
 		},
 		{
 			mibTCP6, mibTable(ip6, scope, port, peer6, scope, peerPort, dword(established), process),
-			Socket{Local: at("[::1]:258"), Remote: at("[::2]:259"), Process: 44},
+			Socket{Local: at("[::1]:258"), Remote: at("[::2]:259")},
 		},
 		{
 			mibTCP6, mibTable(ip6, scope, port, peer6, scope, peerPort, dword(listening), process),
-			Socket{Local: at("[::1]:258"), IsListening: true, Process: 44},
+			Socket{Local: at("[::1]:258"), IsListening: true},
 		},
-		{mibUDP4, mibTable(ip4, port, process), Socket{Local: at("127.0.0.1:258"), Process: 44}},
-		{mibUDP6, mibTable(ip6, scope, port, process), Socket{Local: at("[::1]:258"), Process: 44}},
+		{mibUDP4, mibTable(ip4, port, process), Socket{Local: at("127.0.0.1:258")}},
+		{mibUDP6, mibTable(ip6, scope, port, process), Socket{Local: at("[::1]:258")}},
 	} {
 		sockets, err := c.layout.parse(c.table)
 		assert.Must(t, err)

@@ -39,7 +39,7 @@ var queries = [...][]query{
 	UDP: {{getUDPTable, classUDP, syscall.AF_INET, mibUDP4}, {getUDPTable, classUDP, syscall.AF_INET6, mibUDP6}},
 }
 
-// Read returns the sockets of a protocol. They include closed connections, whose process is 0.
+// Read returns the sockets of a protocol. They include closed connections.
 func Read(protocol Protocol) ([]Socket, error) {
 	var all []Socket
 	for _, q := range queries[protocol] {

@@ -28,10 +28,7 @@ type Socket struct {
 	IsListening bool
 	// IsV6Only says that a socket of IPv6 is known not to serve IPv4. Windows does not tell.
 	IsV6Only bool
-	// User is the number of the user who has opened the socket. Windows does not tell.
-	User uint32
-	// Process is the ID of the process that has bound the socket on Windows, and of its latest user
-	// on macOS. FreeBSD does not tell.
+	// Process is the ID of the process that has used the socket last. It is read only on macOS.
 	Process uint32
 }
 

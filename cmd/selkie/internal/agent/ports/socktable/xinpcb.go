@@ -16,7 +16,6 @@ const (
 
 // These constants describe struct xinpcb, which has its struct xsocket at offset 8.
 const (
-	freeBSDUser       = 128
 	freeBSDType       = 164
 	freeBSDOptions    = 166
 	freeBSDState      = 170
@@ -63,6 +62,5 @@ func decodeFreeBSD(block []byte) inpcb {
 		socketType: order.Uint16(block[freeBSDType:]),
 		options:    order.Uint16(block[freeBSDOptions:]),
 		state:      order.Uint16(block[freeBSDState:]),
-		user:       order.Uint32(block[freeBSDUser:]),
 	}
 }

@@ -35,7 +35,6 @@ const (
 	xnuType       = 16
 	xnuOptions    = 20
 	xnuState      = 26
-	xnuUser       = 64
 	xnuProcess    = 68
 	xnuSocketEnd  = 72 // The fields from here on are not read.
 )
@@ -82,7 +81,6 @@ func decodeXNU(block, socket []byte) inpcb {
 		socketType: order.Uint16(socket[xnuType:]),
 		options:    uint16(order.Uint32(socket[xnuOptions:])),
 		state:      order.Uint16(socket[xnuState:]),
-		user:       order.Uint32(socket[xnuUser:]),
 		process:    order.Uint32(socket[xnuProcess:]),
 	}
 }
