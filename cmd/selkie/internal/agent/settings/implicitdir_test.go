@@ -31,7 +31,7 @@ func TestOnlyAnAgentWithoutAChoiceHasAnImplicitDirectory(t *testing.T) {
 		"empty in a file": {file: `data-dir = ""`},
 		"data directory":  {env: map[string]string{"SELKIE_DATA_DIR": base}},
 		"random port":     {flags: "--bind 127.0.0.1:0"},
-		"no maps":         {flags: "--wire foca"},
+		"no maps":         {flags: "--wire foca --insecure"},
 	} {
 		set, err := load(t, strings.Fields(c.flags), c.env, c.file)
 		assert.Must(t, err)
