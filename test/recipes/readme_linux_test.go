@@ -37,7 +37,7 @@ func buildReadme(t *testing.T, readme string) (program string) {
 func TestProgramOfTheReadmeJoinsItsAgent(t *testing.T) {
 	t.Parallel()
 	readme := shipped(t, "README.md")
-	m := newMachines(t, "laptop 10.0.0.2")[0]
+	m := newMachines(t, "laptop 10.0.0.2")[0].withHome()
 	m.install(buildReadme(t, readme), "/usr/bin/program")
 	for _, line := range regexp.MustCompile(`(?m)^selkie agent .*`).FindAllString(readme, -1) {
 		m.start(m.command(strings.Fields(line)...)).serves()
