@@ -19,7 +19,7 @@ func stableOutput(text string) string {
 
 func TestQuickStartPrintsWhatItsPageShows(t *testing.T) {
 	t.Parallel()
-	m := newMachines(t, "laptop 10.0.0.2")[0]
+	m := newMachines(t, "laptop 10.0.0.2")[0].withHome()
 	m.install("/bin/sh", "/usr/bin/sh")
 	m.install("/bin/sleep", "/usr/bin/sleep")
 	m.write("/dev/null", "", 0o666) // the input of background jobs
