@@ -32,7 +32,7 @@ func TestAFailedLeaveGivesItsReasonsInOneLine(t *testing.T) {
 		time.Sleep(time.Minute)
 		assert.Must(t, r.node.Map("m").Set("unsent", nil))
 		err := r.API.Call(t.Context(), http.MethodPost, "/api/v1/leave", struct{}{}, nil)
-		if err == nil || !strings.Contains(err.Error(), "another cluster") {
+		if err == nil || !strings.Contains(err.Error(), "stays away from") {
 			t.Fatalf("the leave has returned %v", err)
 		}
 		assert.Equal(t, "the error has a line break", strings.Contains(err.Error(), "\n"), false)
