@@ -21,8 +21,6 @@ type ClaimResult struct {
 // It returns a result for each claim, in the same order, or an error if the request as a whole has
 // failed. Each [Grant.ValidFor] counts from the start of the call. The answer waits for the slowest
 // claim, so leave out those that were refused, and contend for them with [Client.AcquireClaim].
-//
-// Agents before release 0.13 refuse the request.
 func (c *Client) AcquireClaims(ctx context.Context, claims []Claim) ([]ClaimResult, error) {
 	req := api.ClaimsRequest{Claims: make([]api.Claim, len(claims))}
 	for i, claim := range claims {

@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-func TestEntryIsTheSameFromPlainBytesAndFromJSON(t *testing.T) {
+func TestEntryFromPlainBytesHasTheFieldsOfItsJSON(t *testing.T) {
 	for _, c := range []struct{ key, value, inJSON string }{
 		{"k", "{}", `{"key":"k","value":"e30=","value_text":"{}"}`},
 		{"", "", `{"key":"","value_text":""}`},
@@ -24,11 +24,16 @@ func TestEntryIsTheSameFromPlainBytesAndFromJSON(t *testing.T) {
 		t.Cleanup(s.Close)
 		var want Entry
 		assert.Must(t, json.Unmarshal([]byte(c.inJSON), &want))
-		for _, agent := range []*Client{mustNew(t, s.URL), answering(t, http.StatusOK, c.inJSON)} {
-			got, err := agent.Entry(t.Context(), "m", c.key)
-			assert.Must(t, err)
-			assert.Equal(t, "the entry", got, want)
-		}
+		got, err := mustNew(t, s.URL).Entry(t.Context(), "m", c.key)
+		assert.Must(t, err)
+		assert.Equal(t, "the entry", got, want)
+	}
+}
+
+func TestAnswerInJSONIsNotTakenForAValue(t *testing.T) {
+	e, err := answering(t, http.StatusOK, `{"key":"k","value":"e30="}`).Entry(t.Context(), "m", "k")
+	if err == nil {
+		t.Errorf("got the value %q, want an error", e.Value)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestAContenderKeepsItsPlaceFromCallToCall(t *testing.T) {
 			_, err := g.Acquire(ctx, "job", "patient")
 			return err
 		},
-		"release 0.12, which does not say how long it has waited": func(ctx context.Context, g *Group) error {
+		"a request that neither withdraws nor says how long it has waited": func(ctx context.Context, g *Group) error {
 			r := wire.Request{Op: wire.OpAcquire, Lease: "job", Holder: "patient", TTL: wire.MinTTL}
 			_, err := g.client.acquire(ctx, r, takeIt, func(answer) {})
 			return err

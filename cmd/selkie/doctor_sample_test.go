@@ -1,10 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/base64"
-	"fmt"
-	"io"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -15,11 +11,9 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
-	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
-	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/simnet"
 )
 
@@ -75,31 +69,5 @@ func TestDoctorFindsCutsInASampleOfALargeCluster(t *testing.T) {
 		lost := c.nodes[37].Self().Addr().String()
 		nodetest.Cut(c.network, simnet.UDP|simnet.TCP, nodetest.Around(lost))
 		c.wantRow(exit.Some, "members", lost)
-	})
-}
-
-func TestDoctorTestsAllPairsIfASampleIsNotUnderstood(t *testing.T) {
-	long.Only(t)
-	const size = maxFullSurvey + 1
-	encode := func(question string) []byte { return base64.StdEncoding.AppendEncode(nil, []byte(question)) }
-	sample := encode(inspect.SampleQuestion)
-	inCutCluster(t, size, func(t *testing.T, c cutCluster) {
-		for _, isRefused := range []bool{false, true} {
-			asked := 0
-			earlier := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				body, _ := io.ReadAll(r.Body)
-				asked++
-				if isRefused && bytes.Contains(body, sample) {
-					server.Refuse(w, http.StatusForbidden, "this needs the role admin")
-					return
-				}
-				body = bytes.Replace(body, sample, encode(inspect.SurveyQuestion+"unknown"), 1)
-				r.Body = io.NopCloser(bytes.NewReader(body))
-				r.ContentLength = int64(len(body))
-				c.api.ServeHTTP(w, r)
-			})
-			assert.Equal(t, fmt.Sprint("the pairs, if refused is ", isRefused), pingedPairs(t, c.node, earlier), size*(size-1))
-			assert.Equal(t, "the surveys", asked, 2)
-		}
 	})
 }

@@ -235,7 +235,7 @@ test('the token reaches no proxy that the environment names', LIMIT, async (t) =
   assert.deepEqual(receivers, ['agent']);
 });
 
-test('a value is read from bytes or JSON, and only the agent denies it', LIMIT, async (t) => {
+test('a value is read only from bytes, and only the agent denies it', LIMIT, async (t) => {
   /** @type {[number, string, string | Buffer][]} */
   const answers = [
     [200, 'application/octet-stream', Buffer.of(0xff)],
@@ -249,13 +249,13 @@ test('a value is read from bytes or JSON, and only the agent denies it', LIMIT, 
     response.writeHead(status, { 'content-type': type }).end(body);
   });
   assert.deepEqual(await getValue(agent, 'm', 'k'), Buffer.of(0xff));
-  assert.deepEqual(await getValue(agent, 'm', 'k'), Buffer.of(0xff));
+  await assert.rejects(getValue(agent, 'm', 'k'), /application\/json/);
   assert.equal(await getValue(agent, 'm', 'k'), undefined);
   await assert.rejects(getValue(agent, 'm', 'k'), { status: 404 });
   await assert.rejects(getValue(agent, 'm', 'k'), { status: 503 });
 });
 
-test('a value is written in JSON if the agent does not know PUT', LIMIT, async (t) => {
+test('a value is written in JSON if a proxy does not allow PUT', LIMIT, async (t) => {
   /** @type {string[]} */
   const requests = [];
   const agent = await fakeAgent(t, async (response, count) => {

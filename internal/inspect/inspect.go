@@ -24,8 +24,7 @@ const (
 	// handshake with each.
 	SurveyQuestion = "\x00selkie survey "
 	// SampleQuestion is like a SurveyQuestion without addresses, but only the member that asks pings
-	// all others. The rest ping about 20 each. Release 0.12 takes the word for an address, so its
-	// answer has no Paths.
+	// all others. The rest ping about 20 each.
 	SampleQuestion = SurveyQuestion + "sample"
 	// MaxSurveyed is the most addresses in a question.
 	MaxSurveyed = 24

@@ -78,7 +78,7 @@ func (l *line) sendReceipts() {
 }
 
 // streamReceipts sends receipts over a stream in the background, for a line that has neither
-// datagrams nor a pipe. Release 0.12 refuses them, so a failure causes a longer pause.
+// datagrams nor a pipe.
 func (l *line) streamReceipts() {
 	r := &l.receipts
 	if l.env.Clock() < r.streamDue {
@@ -88,11 +88,8 @@ func (l *line) streamReceipts() {
 	f := receiptOf(r.waiting)
 	r.waiting = nil
 	r.streamDue = loop.Never
-	l.askAside(f, firstStreamTime, func(err error) {
+	l.askAside(f, firstStreamTime, func(error) {
 		r.streamDue = l.env.Clock().Add(streamReceiptDelay)
-		if err != nil {
-			r.streamDue = r.streamDue.Add(askTime)
-		}
 		l.schedule(&l.receiptsDue, r.streamDue)
 	})
 }
