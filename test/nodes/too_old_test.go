@@ -21,7 +21,7 @@ func TestMemberThatIsTooOldIsRefusedUntilItIsUpgraded(t *testing.T) {
 		a, b := nodetest.Pair(t, network)
 		seed := a.Self().Addr().String()
 		old := nodetest.Start(t, network, at)
-		nodetest.AnnounceFeatures(t, old, peer.OurFeatures>>1)
+		nodetest.AnnounceFeatures(t, old, peer.RequiredFeatures>>1)
 		assert.Must(t, old.SetSeeds([]string{seed}))
 
 		// The old member takes a new identity whenever it learns that it is down.

@@ -90,6 +90,14 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 	})
 }
 
+// A later release tells this one from 0.13 by bit 15, and 0.13 requires the bits below it.
+func TestGreetingHasOneBitMoreThanThatOfRelease013(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := parttest.IdleClient(t)
+		assert.Equal(t, "the announcement", peer.NewFeatures(r).AppendOurs(nil), []byte{0xff, 0xff, 0x03})
+	})
+}
+
 func TestOpenQuestionForFeaturesStartsAgainAfterARejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, p := parttest.IdleClient(t)
