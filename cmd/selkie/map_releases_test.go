@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -44,6 +45,7 @@ func TestReleasedExportsAreImportedWhole(t *testing.T) {
 			{release: "70f9b73d", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "99780154", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 			{release: "a3a61fe9", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
+			{release: "1988818b", formats: []string{"json", "jsonl"}, hasBinaryKeys: true},
 		} {
 			for _, format := range sample.formats {
 				name := sample.release + "-" + format
@@ -55,6 +57,18 @@ func TestReleasedExportsAreImportedWhole(t *testing.T) {
 				s.mustRun("", "map import --replace "+name+" "+file)
 				assert.Equal(t, file+" as a replacement", maps.Collect(other.Map(name).All()), releasedEntries(sample.hasBinaryKeys))
 			}
+		}
+	})
+}
+
+// Only the mark on the last line shows that no cut has taken a later key from the export.
+func TestReleasedExportMarksItsEnd(t *testing.T) {
+	withTwoAgents(t, func(t *testing.T, s *subject, _ *selkie.Node) {
+		for release, want := range map[string]int{"a3a61fe9": exit.Usage, "1988818b": exit.Done} {
+			s.mustRun(`{"key":"\ufffd\ufffd","key_bytes":"//8=","value_text":"sorts last"}`, "map import "+release)
+			file := filepath.Join("testdata", "releases", release, "settings.jsonl")
+			code, _, complaint := s.runWith("", "map", "import", "--replace", release, file)
+			assert.Equal(t, "the exit code for "+release+" after "+complaint, code, want)
 		}
 	})
 }

@@ -26,6 +26,7 @@ func TestReleasedHistoryOpens(t *testing.T) {
 		"70f9b73d": "2027-01-04",
 		"99780154": "2027-01-06",
 		"a3a61fe9": "2027-01-09",
+		"1988818b": "2027-01-11",
 	} {
 		soonAfter := clitest.ParseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, clitest.ReleasedFile(t, release, "history"), soonAfter) })

@@ -55,6 +55,10 @@ func TestReleasedKeyFilesOpen(t *testing.T) {
 		{"a3a61fe9", "keys-dropped", "add67fdf 09b3ef71", "add67fdf 09b3ef71", [2]string{"2027-01-08", "2027-01-09"}},
 		{"a3a61fe9", "keys-none", "none 09b3ef71", "none 09b3ef71", [2]string{"2027-01-09", "2027-01-10"}},
 		{"a3a61fe9", "keys-none-retired", "09b3ef71 none", "09b3ef71", [2]string{"2027-01-09", "2027-01-10"}},
+		{"1988818b", "keys", "a8f1c84c 154a7f14 6833df3b", "a8f1c84c 154a7f14", [2]string{"2027-01-11", "2027-01-12"}},
+		{"1988818b", "keys-dropped", "a8f1c84c 154a7f14", "a8f1c84c 154a7f14", [2]string{"2027-01-10", "2027-01-11"}},
+		{"1988818b", "keys-none", "none 154a7f14", "none 154a7f14", [2]string{"2027-01-11", "2027-01-12"}},
+		{"1988818b", "keys-none-retired", "154a7f14 none", "154a7f14", [2]string{"2027-01-11", "2027-01-12"}},
 	} {
 		text := clitest.ReleasedFile(t, sample.release, sample.name)
 		f, err := ReadFile(clitest.PrivateFile(t, "keys", text), false)
@@ -113,6 +117,10 @@ var releasedDrops = map[string]struct {
 	"a3a61fe9": {
 		kept:    []string{"add67fdf", "09b3ef71"},
 		dropped: map[string]string{"f981b0d8": "2027-01-08 12:20:00", "48de06ea": "2027-01-08 12:19:58"},
+	},
+	"1988818b": {
+		kept:    []string{"a8f1c84c", "154a7f14"},
+		dropped: map[string]string{"6833df3b": "2027-01-10 10:47:42", "de18cb0c": "2027-01-10 10:47:39"},
 	},
 }
 

@@ -28,6 +28,7 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 		{release: "70f9b73d", soonAfter: "2027-01-03 15:31:32", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "99780154", soonAfter: "2027-01-05 09:53:35", webLabels: "blue", apiLabels: "green,v2"},
 		{release: "a3a61fe9", soonAfter: "2027-01-08 12:20:08", webLabels: "blue", apiLabels: "green,v2"},
+		{release: "1988818b", soonAfter: "2027-01-10 10:47:48", webLabels: "blue", apiLabels: "green,v2"},
 	} {
 		t.Run(sample.release, func(t *testing.T) {
 			file := clitest.ReleasedFile(t, sample.release, "restart")
@@ -89,6 +90,11 @@ func TestReleasedRestartFileHasItsLease(t *testing.T) {
 			release: "a3a61fe9", soonAfter: "2027-01-08 12:20:08",
 			holder: "vm:5210:pcgrp6eh2m secret=DQ5EDIQDL4C5ZD2DJJ4N",
 			token:  1799410797306655, expires: "2027-01-08 12:20:11.26688643",
+		},
+		{
+			release: "1988818b", soonAfter: "2027-01-10 10:47:48",
+			holder: "vm:21859:ldbvr3kkfp secret=RHKLTORKGF5BN7PKKOY5",
+			token:  1799578058214174, expires: "2027-01-10 10:47:51.001061623",
 		},
 	} {
 		dir := filepath.Dir(clitest.PrivateFile(t, "restart", clitest.ReleasedFile(t, sample.release, "restart")))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent/ports"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
@@ -31,10 +32,37 @@ func TestReleasedConfigFileHasItsFailover(t *testing.T) {
 	assert.Equal(t, "start-time", db.startTime, 2*time.Minute)
 }
 
+// releasedDir returns a directory with one file of a release.
+func releasedDir(t *testing.T, release, name string) string {
+	t.Helper()
+	return filepath.Dir(clitest.PrivateFile(t, name, clitest.ReleasedFile(t, release, name)))
+}
+
 func TestReleasedStandbyFileHasItsLabels(t *testing.T) {
-	dir := filepath.Dir(clitest.PrivateFile(t, standbyFileName, clitest.ReleasedFile(t, "a3a61fe9", "standbys")))
-	f := openStandbyFile(dir, slog.New(slog.DiscardHandler))
-	assert.Equal(t, "the remembered labels", f.leaseLabels(labelledDB("ro,rw,v1")), "rw,v1")
+	for _, release := range []string{"a3a61fe9", "1988818b"} {
+		f := openStandbyFile(releasedDir(t, release, standbyFileName), slog.New(slog.DiscardHandler))
+		assert.Equal(t, "the labels of "+release, f.leaseLabels(labelledDB("ro,rw,v1")), "rw,v1")
+	}
+}
+
+func TestReleasedStandbyFileHasItsReplica(t *testing.T) {
+	f := openStandbyFile(releasedDir(t, "1988818b", standbyFileName), slog.New(slog.DiscardHandler))
+	store := atPort("store", 5433)
+	store.Labels = "ro,v1"
+	assert.Equal(t, "the labels of the standby", f.leaseLabels(store), "v1")
+	assert.Equal(t, "the standby is a replica", f.isReplica(store), true)
+	assert.Equal(t, "the former holder is a replica", f.isReplica(labelledDB("ro,v1")), false)
+}
+
+func TestReleasedListenerFileHasItsServers(t *testing.T) {
+	w := newPortWatcher(nil, nil, Config{
+		StandbyDir: releasedDir(t, "1988818b", listenerFileName),
+		Log:        slog.New(slog.DiscardHandler),
+	})
+	assert.Equal(t, "the servers", w.histories, map[instanceKey]ports.History{
+		keyOf(atPort("dns", 28053)): {HasListened: true, IsUDP: true},
+		keyOf(atPort("web", 28080)): {HasListened: true},
+	})
 }
 
 // releasedOffers returns the services in the config file of a release.

@@ -16,7 +16,7 @@ import (
 // releasesWithServices are the releases whose samples have services, TLS and a drain.
 var releasesWithServices = []string{
 	"8c47db0", "0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b", "70f9b73d", "99780154",
-	"a3a61fe9",
+	"a3a61fe9", "1988818b",
 }
 
 func TestReleasedConfigFilesOpen(t *testing.T) {
@@ -60,6 +60,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 		"70f9b73d": both + since02 + since03 + since04 + since05 + since06 + since09,
 		"99780154": both + since02 + since03 + since04 + since05 + since06 + since09,
 		"a3a61fe9": both + since02 + since03 + since04 + since05 + since06 + since09 + since012,
+		"1988818b": both + since02 + since03 + since04 + since05 + since06 + since09 + since012,
 	} {
 		s, err := load(t, nil, nil, string(clitest.ReleasedFile(t, release, "agent.toml")))
 		if err != nil {
@@ -131,7 +132,7 @@ func TestReleasedDrainOpens(t *testing.T) {
 }
 
 func TestReleasedDrainOfAServiceOpens(t *testing.T) {
-	for _, release := range []string{"0f4ac4ff", "78efd21d", "5addad0a", "f488dd33", "10905273", "14a4973b", "70f9b73d", "99780154", "a3a61fe9"} {
+	for _, release := range releasesWithServices[1:] { // Release 0.3 drains only whole members.
 		dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", clitest.ReleasedFile(t, release, "drain-web")))
 		var p Plan
 		assert.Must(t, newValidator(&Settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
