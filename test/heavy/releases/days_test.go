@@ -20,15 +20,20 @@ type ordinaryDay struct {
 }
 
 const (
+	initCluster  = "selkie init"
 	takeMaps     = "selkie join --take-maps"
 	removeMember = "selkie remove"
 	discardMaps  = "selkie map discard"
 
-	stepForMovedMaps = "A machine that brings maps to another cluster no longer sets them aside itself."
+	stepForInit = "Run `selkie init` on the first machine of a new cluster"
 )
 
 var ordinaryDays = map[string]ordinaryDay{
-	"first rollout":                  {live: rollOutMachineByMachine},
+	"first rollout": {
+		live:     rollOutMachineByMachine,
+		remedies: []string{initCluster},
+		step:     stepForInit,
+	},
 	"first rollout on idle machines": {live: rollOutOnIdleMachines},
 	"growing and shrinking":          {live: growToThreeAndBack, remedies: []string{removeMember}},
 	"replacing in place":             {live: replaceAllInPlace},
@@ -36,19 +41,11 @@ var ordinaryDays = map[string]ordinaryDay{
 	"restore onto a cluster":         {live: restoreOntoANewCluster},
 	"restore onto one machine":       {live: restoreOntoOneMachine},
 	"image of a member":              {live: cloneAMember},
-	"image of a trial": {
-		live:     cloneATrial,
-		remedies: []string{takeMaps, takeMaps},
-		step:     stepForMovedMaps,
-	},
-	"same experiment again": {live: repeatTheQuickStart, remedies: []string{discardMaps}},
-	"another experiment": {
-		live:     experimentOnAnotherPort,
-		remedies: []string{takeMaps, takeMaps},
-		step:     stepForMovedMaps,
-	},
-	"reboot":                   {live: func(d *day) { rebootEverything(d, d.shutDown) }},
-	"reboot after a power cut": {live: func(d *day) { rebootEverything(d, d.cutPower) }},
+	"image of a trial":               {live: cloneATrial, remedies: []string{takeMaps, takeMaps}},
+	"same experiment again":          {live: repeatTheQuickStart, remedies: []string{discardMaps}},
+	"another experiment":             {live: experimentOnAnotherPort, remedies: []string{takeMaps, takeMaps}},
+	"reboot":                         {live: func(d *day) { rebootEverything(d, d.shutDown) }},
+	"reboot after a power cut":       {live: func(d *day) { rebootEverything(d, d.cutPower) }},
 }
 
 // All days run at once with both versions, because they mostly wait. With -v, the test prints how

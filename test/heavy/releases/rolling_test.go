@@ -26,22 +26,48 @@ func startCluster(t *testing.T, versions ...*Version) *Cluster {
 	return c
 }
 
-func TestRollingUpgradeLosesNothing(t *testing.T) {
+func TestRollingUpgradeAndRollbackLoseNothing(t *testing.T) {
 	beginMixedTest(t)
 	c := startCluster(t, slices.Repeat([]*Version{Latest}, 5)...)
+	rollUnderLoad(t, c, Current, Latest)
+}
+
+// The members list each other as seeds, and each of them has restarted with its maps before the
+// upgrade, as in a cluster that has run for a while.
+func TestRollingUpgradeAndRollbackWithSeedsLoseNothing(t *testing.T) {
+	t.Parallel()
+	withEachKindOfDirectory(t, "three members", func(t *testing.T, s site) {
+		agents := s.addMachines(3)
+		for _, a := range agents {
+			a.setSeeds(agents...)
+			a.flags = append(a.flags, "--on-query", "cat")
+			a.Start(Latest)
+		}
+		want := entries{}
+		s.wantOneCluster(want)
+		rollUnderLoad(t, s.Cluster, Latest, Current, Latest)
+		s.wantOneCluster(want)
+	})
+}
+
+// rollUnderLoad restarts the agents one at a time with each of the versions in turn, while the
+// others are in use. In the end, each agent must have every write and every message for it.
+func rollUnderLoad(t *testing.T, c *Cluster, versions ...*Version) {
 	load := startLoad(t, c.Agents)
 	load.awaitPairs()
-	for _, a := range c.Agents {
-		load.use(without(c.Agents, a))
-		load.settle(c.Agents)
-		assert.Must(t, noProblem(a))
-		a.Stop()
-		c.AwaitState(a, "left")
-		load.awaitPairs() // it has to catch up on these writes
-		a.Start(Current)
-		c.AwaitAlive()
-		load.use(c.Agents)
-		load.awaitPairs()
+	for _, v := range versions {
+		for _, a := range c.Agents {
+			load.use(without(c.Agents, a))
+			load.settle(c.Agents)
+			assert.Must(t, noProblem(a))
+			a.Stop()
+			c.AwaitState(a, "left")
+			load.awaitPairs() // The agent has to catch up on these writes.
+			a.Start(v)
+			c.AwaitAlive()
+			load.use(c.Agents)
+			load.awaitPairs()
+		}
 	}
 	load.stop()
 	load.settle(c.Agents)

@@ -35,7 +35,7 @@ func rollOutMachineByMachine(d *day) {
 	d.configure(all, all, all)
 	for _, a := range all {
 		d.boot(a)
-		d.repeat(a, waitUntilReady)
+		d.overcome(a, waitUntilReady, initCluster)
 		d.set(a, "installed-"+a.Name, "yes")
 	}
 	d.wantOneCluster(all...)

@@ -21,8 +21,8 @@ import (
 
 // These constants name the latest release. .ci/step and internal/tools/baseline read them as text.
 const (
-	latestRevision = "a3a61fe9" // Its tag or commit.
-	latestVersion  = "0.12.0"
+	latestRevision = "1988818b" // Its tag or commit.
+	latestVersion  = "0.13.0"
 )
 
 // Latest is the release with which the working tree must be compatible.

@@ -3,7 +3,6 @@ package releases
 import (
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -12,7 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-// These tests check the identity of the maps beside release 0.12, whose maps have none.
+// These tests check that the maps of one cluster merge across releases, and that those of a machine
+// which has moved stay outside.
 
 func TestClusterThatIsUpgradedApartNeedsNoOperator(t *testing.T) {
 	t.Parallel()
@@ -140,7 +140,6 @@ func TestOlderNewcomerJoinsALoneAgent(t *testing.T) {
 			lone.Start(Current)
 			lone.awaitReady()
 			want.set(lone, "k", "v")
-			lone.Replace(Current) // Its first process would merge with anybody for ten seconds.
 			join(newcomer, lone)
 			s.wantOneCluster(want)
 		})
@@ -236,7 +235,8 @@ func TestOlderTrialOverwritesNothingInANewCluster(t *testing.T) {
 	})
 }
 
-// An experiment of two moves into a cluster of release 0.12, and its second member follows.
+// One member of an experiment of two gets the seeds of an older cluster. The other keeps its
+// settings, so it does not compare its maps, and must not reach the cluster through the first.
 func TestExperimentOfTwoOverwritesNothingInAnOlderCluster(t *testing.T) {
 	t.Parallel()
 	for _, v := range []*Version{Latest, Current} {
@@ -261,72 +261,12 @@ func TestExperimentOfTwoOverwritesNothingInAnOlderCluster(t *testing.T) {
 			tr.machine.setSeeds(tr.cluster...)
 			for _, a := range experiment {
 				a.Start(Current)
-				a.awaitUnrelated(true)
 			}
+			tr.machine.awaitUnrelated(true)
 			time.Sleep(3 * time.Second) // No event shows that nothing has passed.
 			for _, a := range tr.cluster {
 				assert.Must(t, tr.ofCluster.check(a))
 			}
 		})
 	}
-}
-
-// Only the writer of the later value shows that the upgraded member is back in its cluster.
-func TestUpgradedMemberWithNewSeedsKnowsItsClusterAlthoughAllWasOverwritten(t *testing.T) {
-	t.Parallel()
-	withEachKindOfDirectory(t, "one key", func(_ *testing.T, s site) {
-		agents := s.addMachines(2)
-		s.startTogether(Latest, agents...)
-		want := entries{}
-		want.set(agents[1], "k", "old")
-		want.await(agents...)
-		agents[1].Stop()
-
-		newcomer := s.addMachines(1)[0]
-		newcomer.setSeeds(agents[0])
-		newcomer.Start(Latest)
-		want.set(agents[0], "k", "new")
-		want.await(newcomer)
-		agents[0].Stop()
-
-		agents[1].setSeeds(newcomer)
-		agents[1].Start(Current)
-		want.await(agents[1])
-		agents[1].awaitUnrelated(false)
-	})
-}
-
-// Release 0.12 has the file maps.origin from a start with another key until it meets its cluster.
-func TestDirectoriesWithAnOriginOpenWhole(t *testing.T) {
-	t.Parallel()
-	withEachKindOfDirectory(t, "a new key", func(t *testing.T, s site) {
-		agents := s.addMachines(2)
-		s.startTogether(Latest, agents...)
-		want := entries{}
-		s.wantOneCluster(want)
-		for _, a := range slices.Backward(agents) {
-			a.Stop()
-		}
-		keyFile := filepath.Join(t.TempDir(), "key")
-		Latest.Run(t, "keygen", keyFile)
-		key, err := os.ReadFile(keyFile)
-		assert.Must(t, err)
-
-		common := maps.Clone(want)
-		for _, a := range agents {
-			assert.Must(t, os.WriteFile(filepath.Join(a.Dir, "key"), key, 0o600))
-			a.Start(Latest)
-			own := maps.Clone(common)
-			own.set(a, "with the new key on "+a.Name, "yes")
-			a.Stop()
-			assert.Equal(t, "the origins of "+a.Name, len(a.filesNamed("maps.origin")), 1)
-
-			a.Start(Current)
-			own.await(a)
-			a.Stop()
-			maps.Copy(want, own)
-		}
-		s.startTogether(Current, agents...)
-		s.wantOneCluster(want)
-	})
 }
