@@ -31,6 +31,7 @@ func answers(t *testing.T, v *Version) names {
 	r.agent = a
 	r.call("POST /api/v1/join", "", Object{"seeds": []string{b.Addr}, "timeout_seconds": 30})
 	c.AwaitAlive()
+	r.call("POST /api/v1/init", "", Object{"timeout_seconds": 30})
 	awaitEvent(t, b, "up") // from now on its events have the tags of a
 	r.talk(b)
 	r.call("POST /api/v1/drain", "", Object{"reason": "tour"})

@@ -10,6 +10,7 @@ import (
 func TestCommandsAndFlagsAreKept(t *testing.T) { guard(t, "commands", commands, lostCommands) }
 
 var (
+	examples    = regexp.MustCompile(`(?m)^Examples:\n(?:.+\n)*`)
 	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*) `)
 	flagLine    = regexp.MustCompile(`(?m)^  (?:(-\w),|   ) (--[\w-]+)(?: (\S+))?`)
 )
@@ -25,6 +26,7 @@ func commands(t *testing.T, v *Version) map[string]names {
 	visit = func(command string) {
 		help := v.Run(t, slices.Concat(fullHelp, strings.Fields(command)[1:])...)
 		_, usage, _ := strings.Cut(help, "Usage:\n")
+		usage = examples.ReplaceAllString(usage, "") // An example may begin with another program.
 		if found[command] = flagsIn(usage); !found[command]["--help"] {
 			t.Fatalf("cannot read the help of %s:\n%s", command, help)
 		}
