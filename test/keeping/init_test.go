@@ -41,11 +41,21 @@ func TestOnlyInitStartsAClusterBesideSilentSeeds(t *testing.T) {
 				wantInit(t, w, first, true)
 				assert.Must(t, first.Ready())
 				assert.Must(t, first.KnowsCluster())
+				assert.Equal(t, "the problems", len(first.Problems()), 0)
 				first.setRate("100")
 				assert.Must(t, first.Sync(w.within(time.Second)))
 
 				t.Log("a second call has no effect")
 				wantInit(t, w, first, false)
+
+				t.Log("after a restart, the seeds may hide a cluster again")
+				first.leave()
+				first = w.start(0, w.ownDisk, seeds(0, 1))
+				time.Sleep(time.Minute)
+				wantRate(t, "100", first)
+				wantInOrder(t, first.KnowsCluster().Error(), "call Node.Init")
+				wantInit(t, w, first, true)
+				assert.Must(t, first.KnowsCluster())
 			})
 		})
 	}
@@ -54,9 +64,11 @@ func TestOnlyInitStartsAClusterBesideSilentSeeds(t *testing.T) {
 func TestAWaitingAgentNamesTheCommandInit(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.powerOff(1)
-		why := w.whyUnready(w.start(0, seeds(0, 1), asAgent), time.Minute)
-		wantInOrder(t, why, "run 'selkie init'")
-		wantNone(t, why, "Node.Init")
+		m := w.start(0, seeds(0, 1), asAgent)
+		for _, text := range []string{w.whyUnready(m, time.Minute), nodetest.ProblemOf(m.Node, selkie.ProblemNoSeed)} {
+			wantInOrder(t, text, "run 'selkie init'")
+			wantNone(t, text, "Node.Init")
+		}
 	})
 }
 

@@ -215,3 +215,28 @@ func TestTakingTheMapsOnOneMemberAfterAnotherOverwritesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestASecondMemberStaysOutsideAfterItsPartnerHasTakenTheMaps(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cluster := w.cluster(1, w.ownDisk)
+		experiment := w.pair(5)
+		experiment[1].setRate("1")
+		time.Sleep(time.Minute)
+		for _, m := range experiment {
+			assert.Must(t, m.SetSeeds([]string{addr(0).String()}))
+		}
+		time.Sleep(time.Minute)
+		experiment[1].leave()
+		wantTaken(t, experiment[0], cluster...)
+		wantSetAside(t, w.start(6, w.ownDisk, seeds(0)), append(cluster, experiment[0])...)
+	})
+}
+
+func TestAMemberOfAClusterIsToldToTakeTheMapsOnTheOtherSide(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cluster := w.cluster(2, seeds(0), w.ownDisk)
+		w.experiment(5, w.ownDisk)
+		w.start(5, w.ownDisk)
+		wantInOrder(t, w.operatorJoin(cluster[1], 5).Error(), "'selkie join --take-maps 10.0.0.2:7946' there")
+	})
+}

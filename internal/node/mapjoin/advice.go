@@ -29,4 +29,8 @@ func takeLine(audience problem.Audience, at netip.AddrPort) string {
 	return "To give up this member's maps, " + audience.Say(command("--take-maps ", at), "Node.JoinAndTakeMaps") + "."
 }
 
+func takeThereLine(audience problem.Audience, self netip.AddrPort) string {
+	return "To give up that member's maps, " + audience.Say(command("--take-maps ", self), "Node.JoinAndTakeMaps") + " there."
+}
+
 func command(flag string, at netip.AddrPort) string { return fmt.Sprintf("selkie join %s%v", flag, at) }

@@ -49,6 +49,8 @@ func arrive(past storage.Past, seeds []string, self netip.AddrPort) arrival {
 		return arrival{origin: Origin{Seeds: []string{}}, hasMoved: true, disownsMembers: true}
 	}
 	a := arrival{origin: Origin{Seeds: past.Seeds, Members: past.Members}, hasMoved: past.HasMoved}
+	// Its former partners may have taken the maps of the other side meanwhile.
+	a.disownsMembers = past.StaysOutside
 	if past.Addr == self {
 		return a
 	}
@@ -90,8 +92,11 @@ func (j *Judge) SetSeeds(seeds []string, isNewcomer bool) {
 	}
 }
 
-// Origin returns the seed settings to which the maps belong, and whether the node has moved.
-func (j *Judge) Origin() (seeds []string, hasMoved bool) { return j.origin.Seeds, j.move != nil }
+// Origin returns the seed settings to which the maps belong, whether the node has moved, and whether
+// it has then met a seed with other maps.
+func (j *Judge) Origin() (seeds []string, hasMoved, staysOutside bool) {
+	return j.origin.Seeds, j.move != nil, j.move != nil && j.move.hasSeedThat(differs)
+}
 
 // useSeeds begins a move if one is needed, and otherwise assigns the maps to the seeds.
 func (j *Judge) useSeeds(seeds []string, hasMoved bool) {

@@ -96,7 +96,13 @@ func (j *Judge) examine(ctx context.Context, m *move, c candidate) (hasPassed bo
 	if v.kind == differs {
 		pause = max(minPause, pauseFactor*time.Since(began))
 	}
-	l.DoIfOpen(func() { m.noteObjection(c, v.kind) })
+	l.DoIfOpen(func() {
+		stayedOutside := m.hasSeedThat(differs)
+		m.noteObjection(c, v.kind)
+		if m.hasSeedThat(differs) != stayedOutside {
+			j.cfg.SaveOrigin()
+		}
+	})
 	if v.kind == harmless && j.awaitSeeds(ctx, m) != nil {
 		return false
 	}
@@ -115,7 +121,7 @@ func (j *Judge) awaitSeeds(ctx context.Context, m *move) error {
 	if err := chans.Sleep(ctx, seedsTime-time.Since(m.began)); err != nil {
 		return err
 	}
-	return j.cfg.Loop.Await(ctx, func() bool { return j.move != m || !m.isComparingSeed() })
+	return j.cfg.Loop.Await(ctx, func() bool { return j.move != m || !m.hasSeedThat(pending) })
 }
 
 // verdictOn compares our maps with those of a candidate. It does not run on the loop.
