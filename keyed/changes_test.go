@@ -101,17 +101,18 @@ func TestOneFaultLosesNothing(t *testing.T) {
 }
 
 func TestHostsMayCrashOneAfterAnother(t *testing.T) {
-	run(t, 4, func(t *testing.T, c *cluster) {
+	runInOrder(t, 4, func(t *testing.T, c *cluster) {
 		m := c.Members()
 		fill(t, m[0], 500)
-		for _, victim := range m[:3] {
+		for _, victim := range []*member{m[0], m[1], m[3]} { // The older of the last two has to stay.
 			victim.Kill()
 			awaitRest(c)
+			time.Sleep(retirementTime)
 		}
-		wantFilled(t, m[3], 500)
+		wantFilled(t, m[2], 500)
 		awaitProblem(c, "1024 parts have no second copy")
 		c.Add()
-		c.Await("the problem to end", func() bool { return problemOf(m[3]) == "" })
+		c.Await("the problem to end", func() bool { return problemOf(m[2]) == "" })
 	})
 }
 
@@ -232,12 +233,12 @@ func TestNewcomerWithASlowClockGoesOnAfterACrash(t *testing.T) {
 		if p.node, err = selkie.Start(ctx, cfg); err != nil {
 			return p, err
 		}
-		behind := map[string]time.Duration{"m1": time.Minute, "m3": time.Hour}[cfg.Name]
+		behind := map[string]time.Duration{"m1": time.Minute, "m4": time.Hour}[cfg.Name]
 		clock := func() time.Time { return time.Now().Add(-behind) }
 		skew.With(p.node, clock, func() { p.Table, err = keyed.Open(p.node, "counters", keyed.Config[int]{}) })
 		return p, err
 	}
-	selkietest.Run(t, 2, start, func(t *testing.T, c *cluster) {
+	selkietest.Run(t, 3, start, func(t *testing.T, c *cluster) {
 		awaitRest(c)
 		fill(t, c.Members()[1], 100)
 		c.Members()[0].Kill()

@@ -8,25 +8,10 @@ import (
 	"github.com/selkie-go/selkie/keyed/internal/store"
 )
 
-// This file has the times on which the rules rely, and the means to wait.
+// This file has the means to tell the time, and to wait.
 
-const (
-	// readLease is for how long a follower's answer lets a server read without asking again (rule T6).
-	readLease = 500 * time.Millisecond
-	// hostLease is for how long a host serves after a majority has last confirmed it (rule T8).
-	hostLease = 20 * time.Second
-	// leastSilence is how long a coordinator must have waited for a host before it excludes that.
-	leastSilence = 4 * time.Second
-)
-
-// withDrift returns how long one host waits to be sure that a time has passed on another.
-func withDrift(d time.Duration) time.Duration { return d + d/10 }
-
-// age returns the time since a moment by the clock that shows more. The monotonic clock stands
-// still while a machine is suspended, and the wall clock may be set back.
-func age(since, now time.Time) time.Duration {
-	return max(now.Sub(since), now.Round(0).Sub(since.Round(0)))
-}
+// readLease is for how long a follower's answer lets a server read without asking again (rule T6).
+const readLease = 500 * time.Millisecond
 
 func instantOf(t time.Time) store.Instant { return store.Instant(t.UnixMilli()) }
 

@@ -24,21 +24,11 @@ func loneHost(t *testing.T, holders ...plan.Process) *host {
 
 func FuzzMessages(f *testing.F) {
 	f.Add((&call{op: opGet, key: "key"}).encode())
-	f.Add((&poll{shape: "int", grantee: 1}).encode([]byte{0}))
-	f.Add((&vote{filled: []plan.Filled{{Part: 1, Host: 2}}}).encode())
 	f.Add([]byte(mark{process: 1, shape: " int"}.String()))
 	f.Fuzz(func(t *testing.T, message []byte) {
 		if c, err := readCall(message); err == nil {
 			again, _ := readCall(c.encode())
 			assert.Equal(t, "the call", again.encode(), c.encode())
-		}
-		if p, err := readPoll(message); err == nil {
-			again, _ := readPoll(p.encode(p.proposal.Append(nil)))
-			assert.Equal(t, "the poll", again, p)
-		}
-		if v, err := readVote(message); err == nil {
-			again, _ := readVote(v.encode())
-			assert.Equal(t, "the vote", again, v)
 		}
 		if m, isValid := parseMark(string(message)); isValid {
 			again, _ := parseMark(m.String())

@@ -30,6 +30,12 @@ type network struct {
 	names  sync.Map // It has the address of each member by its name.
 }
 
+func init() {
+	simnet.Of = func(cluster any) *simnet.Network { return cluster.(interface{ engine() *simnet.Network }).engine() }
+}
+
+func (c *Cluster[P]) engine() *simnet.Network { return c.network.engine }
+
 // A link leads from one machine to another.
 type link struct{ from, to netip.Addr }
 

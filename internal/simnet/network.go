@@ -154,6 +154,25 @@ func (n *Network) ResetConnections() {
 	}
 }
 
+// CloseConnectionsOf ends the open connections of one machine, as its proxy does when it is killed.
+// Each end reads that the other has closed its connection.
+func (n *Network) CloseConnectionsOf(machine netip.Addr) {
+	n.mu.Lock()
+	defer n.unlock()
+	for _, h := range n.hosts {
+		for c := range h.conns {
+			if h.addr.Addr() == machine || c.peer.host.addr.Addr() == machine {
+				c.hasEnded = true
+				c.reset()
+			}
+		}
+	}
+}
+
+// Of returns the network of a *selkietest.Cluster, for the faults that only our own tests need.
+// Package selkietest sets it.
+var Of func(cluster any) *Network
+
 // latency returns the time from one host to another.
 func (n *Network) latency(from, to *Host) time.Duration {
 	latency := n.conditions.Latency

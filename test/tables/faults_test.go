@@ -1,8 +1,13 @@
 package tables
 
 import (
+	"context"
 	"slices"
+	"sync"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/simnet"
 )
 
 // This file has the faults of each weather.
@@ -23,6 +28,12 @@ func (w *world) disturb() {
 			undo := w.fault(true)
 			w.pause(30 * time.Second)
 			undo()
+			w.awaitRest()
+		}
+	case deployed:
+		for range 4 {
+			[]func(){w.addBadRelease, w.replaceWithoutLeave}[w.random.IntN(2)]()
+			time.Sleep(retirementTime)
 			w.awaitRest()
 		}
 	case shaken:
@@ -50,6 +61,40 @@ func (w *world) disturb() {
 			w.awaitRest()
 		}
 	}
+}
+
+// retirementTime is enough for a majority to retire a silent host, even by a slow clock.
+const retirementTime = 30 * time.Second
+
+// addBadRelease starts some hosts, which soon leave or crash together. Those that crash are a
+// minority, or the table would wait for them.
+func (w *world) addBadRelease() {
+	crashes, count := w.random.IntN(2) == 0, 1+w.random.IntN(3)
+	if crashes {
+		count = min(count, len(w.runningHosts())-1)
+	}
+	var newcomers []*member
+	for range count {
+		newcomers = append(newcomers, w.Add())
+	}
+	w.pause(5 * time.Second)
+	var leaving sync.WaitGroup
+	for _, m := range newcomers {
+		if p := m.Program(); !crashes {
+			leaving.Go(func() { _ = p.Shutdown(context.Background()) }) // The history shows what is lost.
+		}
+	}
+	leaving.Wait()
+	for _, m := range newcomers {
+		m.Kill()
+	}
+}
+
+// replaceWithoutLeave starts a host, and lets another one vanish for good once that is ready.
+func (w *world) replaceWithoutLeave() {
+	old := w.anyHost()
+	_ = w.Add().Program().table.WaitReady(context.Background()) // It fails only if the node is closed.
+	old.CutPower()
 }
 
 // pause waits for up to some time, and more often for a short one.
@@ -102,7 +147,7 @@ func (w *world) fault(isHarmless bool) (undo func()) {
 			}
 		}
 	}
-	switch w.random.IntN(9) {
+	switch w.random.IntN(11) {
 	case 0:
 		toAll((*member).Kill)()
 		return toAll((*member).Restart)
@@ -122,7 +167,19 @@ func (w *world) fault(isHarmless bool) (undo func()) {
 		others := slices.DeleteFunc(w.Members(), func(m *member) bool { return m == victims[0] })
 		cut := []func(a, b *member){w.Cut, w.CutOneWay}[w.random.IntN(2)]
 		cut(victims[0], others[w.random.IntN(len(others))])
-	case 7:
+	case 7, 8: // The victims run on behind proxies that have crashed.
+		var undos []func()
+		for _, m := range victims {
+			w.Logf("%s refuses connections", m.Name())
+			undos = append(undos, nodetest.Refuse(simnet.Of(w.cluster), m.Node().Self().Addr().Addr()))
+		}
+		return func() {
+			w.Logf("the refusals end")
+			for _, undo := range undos {
+				undo()
+			}
+		}
+	case 9:
 		w.SetLoss(0.2 * w.random.Float64())
 	default:
 		delay := time.Duration(w.random.Int64N(int64(700 * time.Millisecond)))

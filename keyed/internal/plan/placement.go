@@ -15,10 +15,10 @@ type candidate struct {
 	zone    string
 }
 
-// newPlacement returns the placement among the live hosts. Those that are leaving take part only if
-// there is no other.
+// newPlacement returns the placement among the live hosts. Drained hosts take part only if no other
+// stays, and leaving ones only if all leave.
 func newPlacement(hosts []Host, facts Facts) placement {
-	var staying, leaving placement
+	var byIntent [Leaving + 1]placement
 	for _, h := range hosts {
 		if !h.IsLive() {
 			continue
@@ -26,19 +26,17 @@ func newPlacement(hosts []Host, facts Facts) placement {
 		fact := facts.Hosts[h.Process]
 		c := candidate{process: h.Process, number: hashOf(fact.Name), zone: fact.Zone}
 		isNamesake := func(other candidate) bool { return other.number == c.number }
-		if fact.Name == "" || slices.ContainsFunc(staying, isNamesake) {
+		if fact.Name == "" || slices.ContainsFunc(byIntent[fact.Intent], isNamesake) {
 			c.number = hashOf(h.ID.Addr().AddrPort().String())
 		}
-		if fact.IsLeaving {
-			leaving = append(leaving, c)
-		} else {
-			staying = append(staying, c)
+		byIntent[fact.Intent] = append(byIntent[fact.Intent], c)
+	}
+	for _, candidates := range byIntent {
+		if len(candidates) > 0 {
+			return candidates
 		}
 	}
-	if len(staying) == 0 {
-		return leaving
-	}
-	return staying
+	return nil
 }
 
 // wanted returns the best host for a part, and the best of another zone, or else the second best.
