@@ -33,12 +33,20 @@ type Gap struct {
 // HasGap reports whether a missing key may have been lost.
 func (c *Copy) HasGap(now Instant) bool { return now < c.Gap.Until }
 
-// Bytes returns the memory that a copy needs. It may be nil.
+// Bytes returns the memory that the entries of a copy need. The copy may be nil.
 func (c *Copy) Bytes() int {
 	if c == nil {
 		return 0
 	}
-	return c.Entries.Bytes() + c.Receipts.bytes
+	return c.Entries.Bytes()
+}
+
+// AnswerBytes returns the memory that [Receipts.DropAnswers] can free. The copy may be nil.
+func (c *Copy) AnswerBytes() int {
+	if c == nil {
+		return 0
+	}
+	return c.Receipts.answerBytes
 }
 
 // A Change is one step from a position of a copy to the next.
@@ -138,7 +146,7 @@ func ReadDot(r *wire.Reader) Dot { return Dot{Term: plan.Term(r.Number()), Numbe
 
 // Snapshot returns the whole copy, for another host.
 func (c *Copy) Snapshot(now Instant) []byte {
-	b := make(wire.Buffer, 0, c.Bytes()+64)
+	b := make(wire.Buffer, 0, c.Bytes()+c.AnswerBytes()+64)
 	b = c.History.Append(c.Position.Append(b)).Number(uint64(c.Doubt))
 	b = c.Gap.Lost.Append(appendInstant(b, c.Gap.Until, now))
 	b = c.Receipts.appendTo(appendInstant(b, c.Broken, now), now)

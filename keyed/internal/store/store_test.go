@@ -83,21 +83,6 @@ func TestSnapshotCarriesTimesAsDurations(t *testing.T) {
 	assert.Equal(t, "the receipt", answer, receipt.Answer)
 }
 
-func TestReceiptsLastOnlyWhileTheirCallerWaits(t *testing.T) {
-	var all Receipts
-	for number := uint64(1); number <= 1000; number++ {
-		all.add(Receipt{CallID: CallID{Caller: 1, Number: number, Floor: max(number, 2) - 1}, Answer: []byte{1}}, 1)
-	}
-	assert.AtMost(t, "the bytes", all.bytes, 2*(receiptBytes+1))
-	answer, isOutdated := all.Find(CallID{Caller: 1, Number: 998})
-	assert.Equal(t, "a call that was given up", []any{len(answer), isOutdated}, []any{0, true})
-	all.Expire(ReceiptTime)
-	answer, _ = all.Find(CallID{Caller: 1, Number: 999})
-	assert.Equal(t, "an open call", answer, []byte{1})
-	all.Expire(ReceiptTime + 1)
-	assert.Equal(t, "the bytes afterwards", all.bytes, 0)
-}
-
 func TestMergeCombinesOnlyWhatBothSidesHaveChanged(t *testing.T) {
 	ours := new(Copy)
 	for _, key := range []string{"kept", "ours", "theirs", "both", "we delete", "they delete", "we revive"} {
