@@ -63,6 +63,7 @@ func TestVictimsAreThoseThatWereNotUsed(t *testing.T) {
 	for _, key := range []string{"a", "b", "c", "d"} {
 		put(c, 1, key, "value")
 	}
+	assert.Equal(t, "the victims among new entries", len(c.Entries.Victims(1000, nil)), 0)
 	c.Entries.Get([]byte("a"))
 	assert.Equal(t, "the first victims", c.Entries.Victims(1000, []byte("c")), [][]byte{[]byte("b"), []byte("d")})
 	assert.Equal(t, "the next one", c.Entries.Victims(1, nil), [][]byte{[]byte("a")})
