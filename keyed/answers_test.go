@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/keyed"
 )
 
 func TestAnswersNeitherFillATableNorEmptyACache(t *testing.T) {
+	long.Only(t)
 	prolong := keyed.Op[int, time.Duration, string]{Name: "prolong", Func: func(e *keyed.Entry[int], ttl time.Duration) (string, error) {
 		e.SetTTL(ttl)
 		return strings.Repeat("x", smallLimit/20), nil

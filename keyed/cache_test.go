@@ -33,7 +33,7 @@ func TestCacheOfLargeValuesKeepsWhatIsInUse(t *testing.T) {
 	const limit, pageBytes, busyKeys = 32 << 20, 200 << 10, 30
 	selkietest.Run(t, 2, blobHost(keyed.Config[[]byte]{Evicts: true, MaxBytes: limit}, new(0)), func(t *testing.T, c *blobCluster) {
 		time.Sleep(15 * time.Second)
-		cache, misses := c.Members()[0].Program(), -busyKeys
+		cache, misses, peak := c.Members()[0].Program(), -busyKeys, 0
 		use := func(key string) {
 			if _, exists, _ := cache.Get(t.Context(), key); !exists {
 				misses++
@@ -46,8 +46,9 @@ func TestCacheOfLargeValuesKeepsWhatIsInUse(t *testing.T) {
 			for i := page % 5; i < busyKeys; i += 5 {
 				use(keyOf(i))
 			}
-			assert.AtMost(t, "the bytes of a host", int(cache.Stats().Bytes), limit*5/4)
+			peak = max(peak, int(cache.Stats().Bytes))
 		}
+		assert.AtMost(t, "the bytes of a host", peak, limit*5/4)
 		assert.AtMost(t, "the evictions of keys that are read twice a second", misses, 10)
 	})
 }

@@ -16,6 +16,7 @@ func loneHost(t *testing.T, holders ...plan.Process) *host {
 	t.Helper()
 	r, err := Config[int]{Merge: func(_ string, ours, _ int) int { return ours }}.rules()
 	assert.Must(t, err)
+	r.maxMessage = 1 << 20
 	h := &host{member: &member{rules: r, self: 1, now: time.Now, ctx: t.Context()}}
 	h.parts[0].init(h, 0)
 	h.parts[0].follow(&plan.Place{Term: 1, Start: plan.AfterLoss, Holders: holders}, turn{})
