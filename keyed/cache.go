@@ -45,6 +45,6 @@ func (p *part) evict(bytes int, spared []byte, now store.Instant) {
 		victims = p.copy.Entries.Victims(bytes, spared)
 	}
 	for _, key := range victims {
-		p.commit(store.Change{Effect: store.Remove, Entry: store.Entry{Key: key}}, now)
+		p.commit(plainRemoval(key), now)
 	}
 }

@@ -6,13 +6,14 @@ import "sync/atomic"
 
 // A usage is the memory of one part, in bytes.
 type usage struct {
-	entries int // It includes the snapshots that are arriving, and counts against Config.MaxBytes.
-	answers int
+	entries    int // It includes the snapshots that are arriving, and counts against Config.MaxBytes.
+	answers    int
+	tombstones int // These are among the entries.
 }
 
 // shares are the totals of a host for the kinds of memory that must not crowd out its keys.
 type shares struct {
-	answers atomic.Int64
+	answers, tombstones atomic.Int64
 }
 
 // droppedAnswer is what the repetition of a call gets once its answer has been dropped. It must be
@@ -32,6 +33,7 @@ func (p *part) count() {
 		}
 	}
 	recount(&h.shares.answers, &p.counted.answers, p.copy.AnswerBytes())
+	recount(&h.shares.tombstones, &p.counted.tombstones, p.copy.TombstoneBytes())
 	recount(&h.bytes, &p.counted.entries, p.copy.Bytes()+len(p.staged)+p.orphan.bytes()+len(p.offer.snapshot))
 }
 

@@ -28,7 +28,7 @@ var tableMetrics = []struct {
 	{"max_bytes", "The limit of that space.", func(s keyed.Stats) int64 { return s.MaxBytes }},
 	{"single_parts", "Served parts without a whole second copy.", func(s keyed.Stats) int64 { return int64(s.SingleParts) }},
 	{"moving_parts", "Served parts that are not yet on the hosts that should have them.", func(s keyed.Stats) int64 { return int64(s.MovingParts) }},
-	{"gaps", "Served parts that have lost their copies, and may lack keys.", func(s keyed.Stats) int64 { return int64(s.Gaps) }},
+	{"gaps", "Served parts that may lack keys, or have values that may be stale.", func(s keyed.Stats) int64 { return int64(s.Gaps) }},
 }
 
 type tableCollector struct {

@@ -17,7 +17,8 @@ type Copy struct {
 	Gap      Gap
 	// Doubt is the [plan.Plan.Doubt] that the copy has taken into account.
 	Doubt plan.Term
-	// Broken is when the copy last lost track of earlier calls, or zero.
+	// Broken is when the copy last lost track of earlier calls, or zero. A gap began then at the
+	// latest.
 	Broken Instant
 
 	// NextExpiry is not later than the first expiry of an entry. It is zero if none expires.

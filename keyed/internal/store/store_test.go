@@ -58,6 +58,22 @@ func TestEntriesBehaveLikeAMap(t *testing.T) {
 	}
 }
 
+func TestDoubtsAndTombstonesAreCounted(t *testing.T) {
+	c := new(Copy)
+	for _, key := range []string{"set", "deleted", "removed"} {
+		c.Entries.Put(Entry{Key: []byte(key)})
+	}
+	c.Entries.DoubtAll()
+	c.Entries.DoubtAll()
+	c.Entries.Put(Entry{Key: []byte("set")})
+	c.Entries.Put(Entry{Key: []byte("deleted"), IsTombstone: true, Expires: 5})
+	assert.Equal(t, "the doubts and tombstones", []int{c.Entries.doubted, c.TombstoneBytes()}, []int{1, tombstoneBytes + len("deleted")})
+	c.Entries.Delete([]byte("removed"))
+	c.DropTombstones()
+	assert.Equal(t, "the same in the end", []int{c.Entries.doubted, c.TombstoneBytes()}, []int{0, 0})
+	assert.Equal(t, "the entries", []any{contentOf(c), c.Entries.Len()}, []any{map[string]string{"set": ""}, 1})
+}
+
 func TestVictimsAreThoseThatWereNotUsed(t *testing.T) {
 	c := new(Copy)
 	for _, key := range []string{"a", "b", "c", "d"} {
