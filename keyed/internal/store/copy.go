@@ -75,7 +75,7 @@ func (c *Copy) Apply(term plan.Term, change Change, now Instant) {
 	c.Position = c.Next(term)
 	switch change.Effect {
 	case Put:
-		c.put(change.Entry)
+		c.put(c.dated(change.Entry, now))
 		c.History.note(c.Position)
 	case Remove:
 		c.Entries.Delete(change.Entry.Key)
@@ -135,6 +135,9 @@ func ReadChange(r *wire.Reader, now Instant) Change {
 	if c.Effect != NoEffect {
 		c.Entry = readEntry(r, now)
 	}
+	if c.Entry.isListOfAges() {
+		r.Fail()
+	}
 	c.Receipt = readReceipt(r)
 	return c
 }
@@ -151,8 +154,13 @@ func (c *Copy) Snapshot(now Instant) []byte {
 	b = c.History.Append(c.Position.Append(b)).Number(uint64(c.Doubt))
 	b = c.Gap.Lost.Append(appendInstant(b, c.Gap.Until, now))
 	b = c.Receipts.appendTo(appendInstant(b, c.Broken, now), now)
-	b = b.Count(c.Entries.Len())
+	if ages := c.listOfAges(now); ages.isListOfAges() {
+		b = ages.appendTo(b.Count(1+c.Entries.Len()), now)
+	} else {
+		b = b.Count(c.Entries.Len())
+	}
 	for e := range c.Entries.All() {
+		e.Written = 0
 		b = e.appendTo(b, now)
 	}
 	return b
@@ -167,8 +175,17 @@ func ReadSnapshot(snapshot []byte, now Instant) (*Copy, error) {
 	c.Receipts = readReceipts(&r, now)
 	count := r.Count()
 	c.Entries.rebuild(count)
+	var ages wire.Reader
 	for i := 0; i < count && r.Err() == nil; i++ {
-		c.put(readEntry(&r, now))
+		switch e := readEntry(&r, now); {
+		case e.isListOfAges():
+			ages = wire.NewReader(e.Value)
+		case ages.HasMore():
+			e.Written = now - Instant(ages.Signed())
+			c.put(e)
+		default:
+			c.put(c.dated(e, now))
+		}
 	}
 	if r.HasMore() {
 		r.Fail()
