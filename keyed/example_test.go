@@ -24,7 +24,7 @@ type Session struct {
 var touch = keyed.Op[Session, time.Duration, *Session]{Name: "touch", Pure: true,
 	Func: func(e *keyed.Entry[Session], ttl time.Duration) (*Session, error) {
 		session, exists := e.Get()
-		if !exists || e.MayBeLost() {
+		if e.MayBeLost() || !exists {
 			return nil, nil
 		}
 		e.SetTTL(ttl)

@@ -31,6 +31,9 @@ import (
 var take = keyed.Op[int, int, bool]{Name: "take", Pure: true,
 	Func: func(e *keyed.Entry[int], limit int) (bool, error) {
 		count, exists := e.Get()
+		if e.MayBeLost() { // A count that was lost starts over.
+			count, exists = 0, false
+		}
 		if count >= limit {
 			return false, nil
 		}
