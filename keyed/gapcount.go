@@ -13,7 +13,8 @@ import (
 // This file reports the gaps of the whole table. A host that knew only its own share would give too
 // low a number, and would call the problem solved when those parts have merely moved away.
 
-// gapCountInterval is the least time between two counts. A host counts only while it knows of a gap.
+// gapCountInterval is the least time between two counts. A host counts only while it knows of a
+// gap.
 const gapCountInterval = 5 * time.Second
 
 // uncounted says that the table has had gaps, and that not all of its parts have answered since.
@@ -25,7 +26,8 @@ type gapCount struct {
 	isCounting atomic.Bool
 }
 
-// update takes the number of gaps in the host's own parts, and returns the problem, or "".
+// update takes the number of gaps in the host's own parts, and returns the problem, or "". Only
+// the goroutine of the upkeep calls it.
 func (g *gapCount) update(h *host, own int) string {
 	if own > 0 {
 		g.total.CompareAndSwap(0, uncounted)
@@ -34,7 +36,8 @@ func (g *gapCount) update(h *host, own int) string {
 	if total == 0 {
 		return ""
 	}
-	if !g.isCounting.Swap(true) {
+	if !g.isCounting.Load() {
+		g.isCounting.Store(true)
 		go func() {
 			defer g.isCounting.Store(false)
 			g.total.Store(int64(h.countGaps()))
@@ -63,7 +66,8 @@ func (h *host) countGaps() int {
 		if other.Process == h.self || !other.IsLive() {
 			continue
 		}
-		if outcome, answer := h.caller.send(ctx, other.Process, &call{op: opCountGaps}); outcome == statusDone {
+		outcome, answer := h.caller.send(ctx, other.Process, &call{op: opCountGaps})
+		if outcome == statusDone {
 			r := wire.NewReader(answer)
 			sum.Parts += r.Below(plan.Parts + 1)
 			sum.Gaps += r.Below(plan.Parts + 1)

@@ -31,7 +31,8 @@ func keysOfOnePart() (keys []string) {
 func TestTableWorksWithSmallMessages(t *testing.T) {
 	long.Only(t)
 	keys := keysOfOnePart()
-	for _, maxMessage := range []int{smallMessage, 0} { // In the second case, a deploy lowers the limit.
+	// In the second case, a deploy lowers the limit.
+	for _, maxMessage := range []int{smallMessage, 0} {
 		selkietest.Run(t, 2, blobHost(keyed.Config[[]byte]{}, &maxMessage), func(t *testing.T, c *blobCluster) {
 			each(len(keys), func(i int) {
 				if err := c.Members()[0].Program().Set(t.Context(), keys[i], make([]byte, 4000), 0); err != nil {

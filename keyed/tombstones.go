@@ -25,8 +25,8 @@ func (p *part) removalOf(key []byte, now store.Instant) store.Change {
 	return store.Change{Effect: store.Put, Entry: store.Entry{Key: key, IsTombstone: true, Expires: p.copy.Gap.Until}}
 }
 
-// expire removes a key whose time is over. A doubted one may have been given more time elsewhere, so
-// it does not count as settled. A merge needs no tombstone of it: the other side's value then
+// expire removes a key whose time is over. A doubted one may have been given more time elsewhere,
+// so it does not count as settled. A merge needs no tombstone of it: the other side's value then
 // returns, as it would have if the key had lasted.
 func (p *part) expire(key []byte, now store.Instant) {
 	if e, _ := p.copy.Entries.Get(key); e.IsDoubted || (p.needsTombstones(now) && p.hasTooManyTombstones()) {

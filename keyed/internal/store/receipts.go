@@ -13,7 +13,8 @@ const (
 	// most 30 seconds, and the rest allows for the rates of two clocks.
 	AnswerTime Instant = 35 * 1000
 	// ReceiptTime is how long a part remembers which calls of a caller are over. An attempt that the
-	// network has held up may arrive long after its caller has stopped waiting, and must not run again.
+	// network has held up may arrive long after its caller has stopped waiting, and must not run
+	// again.
 	ReceiptTime Instant = 5 * 60 * 1000
 
 	// MaxReceipts is how many receipts a part keeps.
