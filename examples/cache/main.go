@@ -7,6 +7,8 @@
 //	curl localhost:8002/greeting
 //	curl 'localhost:8002/?prefix=gr'
 //	curl -X DELETE localhost:8002/greeting
+//
+// /-/ready says when a deploy may stop the next process.
 package main
 
 import (
@@ -35,6 +37,13 @@ func newHandler(node *selkie.Node) (http.Handler, error) {
 	}
 	s := server{cache}
 	mux := http.NewServeMux()
+	mux.HandleFunc("GET /-/ready", func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
+		defer cancel()
+		if err := cache.WaitReady(ctx); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
 	mux.HandleFunc("GET /{$}", s.list)
 	mux.HandleFunc("GET /{key...}", s.get)
 	mux.HandleFunc("PUT /{key...}", s.put)

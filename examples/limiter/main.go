@@ -7,7 +7,7 @@
 //	for i in 1 2 3 4 5; do curl localhost:8001; done
 //
 // The limit is an entry of a map, which every member reads from memory. The counts are in a table,
-// so they outlast the crash or the restart of a member.
+// so they outlast the crash or the restart of a member. /-/ready says when a deploy may stop the next.
 package main
 
 import (
@@ -75,6 +75,13 @@ func newHandler(node *selkie.Node) (http.Handler, error) {
 		return nil, err
 	}
 	mux := http.NewServeMux()
+	mux.HandleFunc("GET /-/ready", func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
+		defer cancel()
+		if err := counts.WaitReady(ctx); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
 	mux.Handle("GET /", limited(node, counts, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "served by", node.Self().Addr())
 	}))

@@ -31,9 +31,18 @@ func swap(e *keyed.Entry[value], next value) (value, error) {
 	return seen, nil
 }
 
+// swapWithoutAsking takes a lost key for a missing one, unless the table stops it.
+func swapWithoutAsking(e *keyed.Entry[value], next value) (value, error) {
+	seen, _ := e.Get()
+	e.Set(next)
+	e.SetTTL(0)
+	return seen, nil
+}
+
 var (
-	pure   = keyed.Op[value, value, value]{Name: "pure", Pure: true, Func: swap}
-	impure = keyed.Op[value, value, value]{Name: "impure", Func: swap}
+	careless = keyed.Op[value, value, value]{Name: "careless", Pure: true, Func: swapWithoutAsking}
+	pure     = keyed.Op[value, value, value]{Name: "pure", Pure: true, Func: swap}
+	impure   = keyed.Op[value, value, value]{Name: "impure", Func: swap}
 )
 
 const (
@@ -141,8 +150,11 @@ func perform(ctx context.Context, table *keyed.Table[value], key string, in inpu
 		return table.Do(ctx, pure, key, in.value)
 	case swapImpure:
 		return table.Do(ctx, impure, key, in.value)
+	case swapCareless:
+		seen, err = table.Do(ctx, careless, key, in.value)
+	default:
+		seen, _, err = table.Get(ctx, key)
 	}
-	seen, _, err = table.Get(ctx, key)
 	if errors.Is(err, keyed.ErrLost) {
 		return lost, nil
 	}

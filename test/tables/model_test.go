@@ -17,15 +17,16 @@ const (
 	set
 	setBriefly // The key expires after briefTime.
 	remove
-	swapPure // Both swaps return what the key has had.
+	swapPure // All swaps return what the key has had.
 	swapImpure
+	swapCareless // It changes nothing if the key may be lost.
 	kinds
 )
 
 const briefTime = 5 * time.Second
 
 func (k kind) String() string {
-	return [...]string{"get", "set", "set briefly", "delete", "pure swap", "impure swap"}[k]
+	return [...]string{"get", "set", "set briefly", "delete", "pure swap", "impure swap", "careless swap"}[k]
 }
 
 // A value is unique among those that a run writes, or one of these two.
@@ -77,6 +78,7 @@ func step(before state, in input, out output) (isPossible bool, after state) {
 	switch {
 	case !out.isUnknown && out.seen != lost && !isKept && !hasExpired:
 		return false, before
+	case in.kind == swapCareless && out.seen == lost:
 	case in.kind != get:
 		return true, state{value: in.value}
 	case hasExpired:
@@ -111,6 +113,8 @@ func TestModelRefusesWhatIsWrong(t *testing.T) {
 	}{
 		"swaps":              {[]call{{swapPure, 1, nothing}, {swapImpure, 2, 1}, {get, 0, 2}}, true},
 		"a lost key returns": {[]call{{set, 1, 0}, {get, 0, lost}, {get, 0, 1}}, true},
+		"a refused swap":     {[]call{{set, 1, 0}, {swapCareless, 2, lost}, {get, 0, 1}}, true},
+		"it has an effect":   {[]call{{set, 1, 0}, {swapCareless, 2, lost}, {get, 0, 2}}, false},
 		"a stale read":       {[]call{{set, 1, 0}, {set, 2, 0}, {get, 0, 1}}, false},
 		"a silent loss":      {[]call{{set, 1, 0}, {get, 0, nothing}}, false},
 		"a swap runs twice":  {[]call{{swapPure, 1, 1}}, false},

@@ -3,7 +3,6 @@ package voting
 import (
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/keyed/internal/plan"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // This file runs voters and coordinators on one goroutine, in steps of made-up time. Nothing but its
@@ -74,8 +72,8 @@ func (w *world) logf(format string, args ...any) {
 // start starts a process on a machine, whose name is one letter.
 func (w *world) start(name string) *host {
 	process := plan.Process(len(w.hosts) + 1)
-	id, err := swim.NewID(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, name[0]}), 7946), uint64(process))
-	assert.Must(w.t, err)
+	var id selkie.ID
+	assert.Must(w.t, id.UnmarshalText(fmt.Appendf(nil, "10.0.0.%d:7946#%d", name[0], process)))
 	newTerm := func() plan.Term { return plan.Term(w.random.Uint64N(1<<40) + 1) }
 	h := &host{
 		name: name, process: process, id: id, isRunning: true, heard: make(map[plan.Process]time.Time),
