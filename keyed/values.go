@@ -1,110 +1,24 @@
 package keyed
 
 import (
-	"encoding"
-	"encoding/binary"
-	"encoding/json"
-	"math"
-	"reflect"
-	"regexp"
 	"slices"
-	"sync"
 
-	"github.com/selkie-go/selkie/keyed/internal/wire"
+	"github.com/selkie-go/selkie/keyed/internal/codec"
 )
-
-// This file turns values, requests and answers into bytes.
-
-// A binaryValue is a pointer to a value that has an encoding of its own.
-type binaryValue interface {
-	encoding.BinaryMarshaler
-	encoding.BinaryUnmarshaler
-}
-
-// encode returns bytes that may be those of the value.
-func encode[T any](value T) ([]byte, error) {
-	switch v := any(&value).(type) {
-	case *string:
-		return []byte(*v), nil
-	case *[]byte:
-		return *v, nil
-	case *bool:
-		return wire.Buffer(nil).Flag(*v), nil
-	case *int:
-		return wire.Buffer(nil).Signed(int64(*v)), nil
-	case *int64:
-		return wire.Buffer(nil).Signed(*v), nil
-	case *uint64:
-		return wire.Buffer(nil).Number(*v), nil
-	case *float64:
-		return binary.BigEndian.AppendUint64(nil, math.Float64bits(*v)), nil
-	case binaryValue:
-		return v.MarshalBinary()
-	}
-	return json.Marshal(&value)
-}
-
-// decode returns a value that may keep the bytes.
-func decode[T any](encoded []byte) (value T, err error) {
-	r := wire.NewReader(encoded)
-	switch v := any(&value).(type) {
-	case *string:
-		*v = string(encoded)
-	case *[]byte:
-		*v = encoded
-	case *bool:
-		*v = r.Flag()
-	case *int:
-		*v = int(r.Signed())
-	case *int64:
-		*v = r.Signed()
-	case *uint64:
-		*v = r.Number()
-	case *float64:
-		if len(encoded) != 8 {
-			return value, wire.ErrMalformed
-		}
-		*v = math.Float64frombits(binary.BigEndian.Uint64(encoded))
-	case binaryValue:
-		err = v.UnmarshalBinary(encoded)
-		return value, err
-	default:
-		err = json.Unmarshal(encoded, v)
-		return value, err
-	}
-	return value, r.Err()
-}
-
-var (
-	qualifier = regexp.MustCompile(`[\w./-]+\.`)
-	typeNames sync.Map // It has the name of each reflect.Type.
-)
-
-// typeName returns the name of a type without its packages, so that it may move to another one.
-func typeName[T any]() string {
-	t := reflect.TypeFor[T]()
-	name, isKnown := typeNames.Load(t)
-	if !isKnown {
-		name = qualifier.ReplaceAllString(t.String(), "")
-		typeNames.Store(t, name)
-	}
-	text, _ := name.(string)
-	return text
-}
 
 // combinerOf returns a merge function for encoded values. Ours stays if anything fails.
 func combinerOf[V any](merge func(key string, ours, theirs V) V) func(key, ours, theirs []byte) []byte {
 	return func(key, ours, theirs []byte) []byte {
 		merged, err := guarded(func() ([]byte, error) {
-			a, err := decode[V](slices.Clone(ours))
+			a, err := codec.Decode[V](slices.Clone(ours))
 			if err != nil {
 				return nil, err
 			}
-			b, err := decode[V](slices.Clone(theirs))
+			b, err := codec.Decode[V](slices.Clone(theirs))
 			if err != nil {
 				return nil, err
 			}
-			return encode(merge(string(key), a, b))
+			return codec.Encode(merge(string(key), a, b))
 		})
 		if err != nil || len(merged) > MaxValue {
 			return ours
