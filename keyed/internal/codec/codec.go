@@ -1,25 +1,19 @@
 // Package codec turns the values, requests and answers of a table into bytes.
+//
+// [Check] refuses the types, and [Encode] the values, that [Decode] would not return as they were.
+// A type's own methods are trusted to undo each other.
 package codec
 
 import (
 	"encoding"
 	"encoding/binary"
-	"encoding/json"
 	"math"
 	"reflect"
-	"regexp"
-	"sync"
 
 	"github.com/selkie-go/selkie/keyed/internal/wire"
 )
 
-// A binaryValue is a pointer to a value that has an encoding of its own.
-type binaryValue interface {
-	encoding.BinaryMarshaler
-	encoding.BinaryUnmarshaler
-}
-
-// Encode returns bytes that may be those of the value.
+// Encode returns bytes that may be those of the value. Its type must have passed [Check].
 func Encode[T any](value T) ([]byte, error) {
 	switch v := any(&value).(type) {
 	case *string:
@@ -36,10 +30,9 @@ func Encode[T any](value T) ([]byte, error) {
 		return wire.Buffer(nil).Number(*v), nil
 	case *float64:
 		return binary.BigEndian.AppendUint64(nil, math.Float64bits(*v)), nil
-	case binaryValue:
-		return v.MarshalBinary()
 	}
-	return json.Marshal(&value)
+	copied := value // Only the copy moves to the heap, so the types above need no allocation for it.
+	return encodeOther(&copied)
 }
 
 // Decode returns a value that may keep the bytes.
@@ -63,29 +56,54 @@ func Decode[T any](encoded []byte) (value T, err error) {
 			return value, wire.ErrMalformed
 		}
 		*v = math.Float64frombits(binary.BigEndian.Uint64(encoded))
-	case binaryValue:
-		err = v.UnmarshalBinary(encoded)
-		return value, err
 	default:
-		err = json.Unmarshal(encoded, v)
-		return value, err
+		target := new(T)
+		err = decodeOther(encoded, target)
+		return *target, err
 	}
 	return value, r.Err()
 }
 
-var (
-	qualifier = regexp.MustCompile(`[\w./-]+\.`)
-	typeNames sync.Map // It has the name of each reflect.Type.
-)
+// A binaryValue is a pointer to a value that has an encoding of its own.
+type binaryValue interface {
+	encoding.BinaryMarshaler
+	encoding.BinaryUnmarshaler
+}
 
-// Name returns the name of a type without its packages, so that it may move to another one.
-func Name[T any]() string {
-	t := reflect.TypeFor[T]()
-	name, isKnown := typeNames.Load(t)
-	if !isKnown {
-		name = qualifier.ReplaceAllString(t.String(), "")
-		typeNames.Store(t, name)
+// encodeOther encodes what a pointer points to.
+func encodeOther(pointer any) ([]byte, error) {
+	if v, isBinary := pointer.(binaryValue); isBinary {
+		return v.MarshalBinary()
 	}
-	text, _ := name.(string)
-	return text
+	value := reflect.ValueOf(pointer).Elem()
+	d := describe(value.Type())
+	if !d.isBinaryPointer {
+		return d.encodeJSON(pointer)
+	}
+	// The methods may give no bytes at all, so a flag tells such a value from nil.
+	flag := wire.Buffer(nil).Flag(!value.IsNil())
+	if value.IsNil() {
+		return flag, nil
+	}
+	v, _ := reflect.TypeAssert[binaryValue](value)
+	encoded, err := v.MarshalBinary()
+	return append(flag, encoded...), err
+}
+
+// decodeOther fills the zero value that a pointer points to.
+func decodeOther(encoded []byte, pointer any) error {
+	if v, isBinary := pointer.(binaryValue); isBinary {
+		return v.UnmarshalBinary(encoded)
+	}
+	value := reflect.ValueOf(pointer).Elem()
+	if !describe(value.Type()).isBinaryPointer {
+		return decodeJSON(encoded, pointer)
+	}
+	r := wire.NewReader(encoded)
+	if isSet := r.Flag(); !isSet {
+		return r.Err()
+	}
+	value.Set(reflect.New(value.Type().Elem()))
+	v, _ := reflect.TypeAssert[binaryValue](value)
+	return v.UnmarshalBinary(r.Rest())
 }
