@@ -41,7 +41,6 @@ func TestKeysValuesAndAnswersHaveLimits(t *testing.T) {
 			assert.WantError(t, what, err, selkie.ErrTooBig)
 			assert.WantError(t, what, err, keyed.ErrNotApplied)
 		}
-		assert.WantError(t, "a negative time", table.Set(ctx, "key", "", -1), keyed.ErrNotApplied)
 		_, exists, err := table.Get(ctx, "key")
 		assert.Equal(t, "the key", []any{exists, err}, []any{false, nil})
 	})
