@@ -29,14 +29,14 @@ type (
 		A int
 	}
 	List struct{ Rest []List }
-	// A Boxed has methods that need an address.
-	Boxed struct{ secret int }
+	// A Boxed has methods that need an address. Without one, it is written as an object.
+	Boxed struct{ Number int }
 )
 
-func (b *Boxed) MarshalText() ([]byte, error) { return fmt.Append(nil, b.secret), nil }
+func (b *Boxed) MarshalText() ([]byte, error) { return fmt.Append(nil, b.Number), nil }
 
 func (b *Boxed) UnmarshalText(text []byte) error {
-	_, err := fmt.Sscan(string(text), &b.secret)
+	_, err := fmt.Sscan(string(text), &b.Number)
 	return err
 }
 
