@@ -70,6 +70,9 @@ func (all *marks) describe(host markedMember) voting.Listed {
 
 // standingOf returns the standing of a member that has not announced a leave. A host announces one
 // before it leaves by itself, so only a removal can have ended this one.
+//
+// TODO: The member list has one state for both, so the removal of a host that has announced its
+// leave looks like that leave. That matters once a host can leave and keep its vote.
 func standingOf(listed selkie.Member) voting.Standing {
 	switch {
 	case listed.State == selkie.Left:
@@ -152,11 +155,21 @@ func (m *member) noMajority() error {
 }
 
 // missingHosts returns the addresses of the silent hosts that may still have a vote, sorted.
+//
+// TODO: Node.Remove refuses a host that the member list has forgotten. Only a process at its address
+// then ends the wait without dropping the table.
 func (m *member) missingHosts() (addrs []string) {
 	all := m.marked.Load()
 	for _, host := range all.ours {
 		if isSilent(host.Member) && !all.retired[retiredName(host.ID)] {
 			addrs = append(addrs, host.Addr().String())
+		}
+	}
+	if current := m.current.Load(); current != nil {
+		for _, h := range current.Hosts {
+			if _, isListed := m.node.Member(h.ID.Addr().AddrPort()); !isListed {
+				addrs = append(addrs, h.ID.Addr().String()+" (forgotten)")
+			}
 		}
 	}
 	slices.Sort(addrs)

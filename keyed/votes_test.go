@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,6 +62,26 @@ func TestCrashedMajorityIsAwaitedUntilItIsRemoved(t *testing.T) {
 		remove(t, c, m[1:]...)
 		assert.Equal(t, "the keys", takeCensus(t, m[0], 100), census{lost: 100})
 	})
+}
+
+func TestForgottenHostIsNamedAndAMemberAtItsAddressEndsTheWait(t *testing.T) {
+	long.Only(t)
+	var isClient atomic.Bool
+	settings := func(node *selkie.Config, table *keyed.Config[int]) {
+		node.Protocol.ForgetAfter = 2 * time.Minute
+		table.IsClient = isClient.Load()
+	}
+	runInOrder(t, 2, func(t *testing.T, c *cluster) {
+		older, younger := c.Members()[0], c.Members()[1]
+		fill(t, older, 20)
+		older.Kill()
+		awaitProblem(c, "(missing: 10.0.0.1:7946 (forgotten))")
+		isClient.Store(true)
+		older.Restart()
+		time.Sleep(time.Minute)
+		assert.Must(t, older.Program().AcceptLoss(t.Context()))
+		wantFilled(t, younger, 20)
+	}, settings)
 }
 
 func TestEitherHostOfAPairMayCrashAndRestart(t *testing.T) {

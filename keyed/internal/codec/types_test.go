@@ -116,7 +116,7 @@ func TestOrdinaryValuesTravelBetweenReleases(t *testing.T) {
 		Large    int64      `json:",string"`
 		IsAdmin  bool       `json:",string"`
 		Scratch  func()     `json:"-"`
-		mu       sync.Mutex `json:"-"`
+		mu       sync.Mutex `json:"-"` //nolint:unused // The check must pass over it.
 	}
 	wantKeptAsJSON(t, &session{
 		Base: Base{1}, inner: inner{2}, User: "zoë <ops>\u2028", Tag: 3, TAG: 4, Since: noon, Idle: time.Hour,
@@ -175,7 +175,7 @@ func TestValuesThatWouldChangeAreRefused(t *testing.T) {
 func TestRefusalOfATypeNamesTheFieldAndTheRemedy(t *testing.T) {
 	type bucket struct {
 		Burst  int
-		tokens int
+		tokens int //nolint:unused // The check must find it.
 	}
 	type account struct{ Limits map[string][]*bucket }
 	wantRefusedType[account](t, "account.Limits[][].tokens is not exported", "export it")
@@ -224,7 +224,7 @@ func TestClashingNamesAndFaultyTagsAreRefused(t *testing.T) {
 		Roles []string `json:",string"` //nolint:staticcheck // The fault is on purpose.
 	}](t, ".Roles has the json option string")
 	wantRefusedType[struct {
-		Rest map[string]int `json:",embed"` //nolint:staticcheck // The option is that of v2.
+		Rest map[string]int `json:",embed"`
 	}](t, ".Rest has the json option embed")
 	wantRefusedType[[]struct {
 		Age int `json:",omitEmpty"` //nolint:staticcheck // The fault is on purpose.
