@@ -104,6 +104,40 @@ func TestDeployThatWaitsUntilTheTableIsReadyLosesNoKey(t *testing.T) {
 	})
 }
 
+func TestDeployThatKillsItsHostsWaitsUntilEachIsRetired(t *testing.T) {
+	long.Only(t)
+	runInOrder(t, 3, func(t *testing.T, c *cluster) {
+		fill(t, c.Members()[0], 200)
+		for _, old := range c.Members() {
+			assert.Must(t, c.Add().Program().WaitReady(t.Context()))
+			old.Kill()
+			time.Sleep(time.Second)
+		}
+		wantFilled(t, c.Running()[0], 200)
+	})
+}
+
+func TestThirdCopiesOfARollingRestartFillNoHost(t *testing.T) {
+	long.Only(t)
+	const keys = 6000
+	small := func(_ *selkie.Config, table *keyed.Config[int]) { table.MaxBytes = 64 << 10 }
+	run(t, 6, func(t *testing.T, c *cluster) {
+		time.Sleep(time.Minute)
+		fill(t, c.Members()[0], keys)
+		if share := total(c.Running()).Bytes * 100 / (6 * 64 << 10); share < 60 || share > 70 {
+			t.Fatalf("the hosts are %d %% full", share)
+		}
+		for _, m := range c.Members() {
+			m.Restart()
+			assert.Must(t, m.Program().WaitReady(t.Context()))
+			time.Sleep(2 * time.Second)
+			for i := range 20 {
+				assert.Must(t, m.Program().Set(t.Context(), m.Name()+keyOf(i), i, 0))
+			}
+		}
+	}, small)
+}
+
 func TestTableStaysReadyOnceItHasBeen(t *testing.T) {
 	run(t, 4, func(t *testing.T, c *cluster) {
 		m := c.Members()

@@ -13,9 +13,10 @@ import (
 
 // This file says when a deploy may go on after a member has started.
 
-// WaitReady waits until a deploy may stop the next host: this member has its share of the keys, and
-// no part lacks its second copy. A table with one host needs no second copy, and a client has no
-// share. Call it at the start, or in a readiness check.
+// WaitReady waits until a deploy may stop the next host: this member has its share of the keys, no
+// part lacks its second copy, and no host that has stopped still counts towards the majority. A
+// table with one host needs no second copy, and a client has no share. Call it at the start, or in
+// a readiness check.
 //
 // Once the table has been ready, WaitReady returns nil at once, even if the context has ended.
 // Otherwise the failure of one host would make all others unready. If the context ends first, the
@@ -65,6 +66,11 @@ func (c *caller) whyUnready() error {
 		return fmt.Errorf("%d parts of this host's share have not arrived yet", coming)
 	case single > 0:
 		return fmt.Errorf("%d parts lack their second copy", single)
+	}
+	for _, h := range current.Hosts {
+		if _, isThere := c.locate(h.Process); h.HasVote() && !isThere {
+			return fmt.Errorf("the host at %v has stopped, and still counts towards the majority", h.ID.Addr())
+		}
 	}
 	return nil
 }

@@ -140,12 +140,15 @@ func (m *member) isInMinority() bool {
 	return !current.ShareOf(true, isPresent, hasEnded).Wins()
 }
 
+var errMajorityIsComing = rewordedError{"this side has no majority of the table's hosts yet, but none is listed as missing: " +
+	"after most hosts were removed or restarted, the table goes on by itself within half a minute", ErrNoMajority}
+
 // noMajority returns an error that wraps [ErrNoMajority], and names the hosts that are missing.
 func (m *member) noMajority() error {
 	const most = 5
 	addrs := m.missingHosts()
 	if len(addrs) == 0 {
-		return ErrNoMajority
+		return errMajorityIsComing
 	}
 	text := strings.Join(addrs[:min(len(addrs), most)], ", ")
 	if len(addrs) > most {

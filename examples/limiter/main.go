@@ -7,7 +7,8 @@
 //	for i in 1 2 3 4 5; do curl localhost:8001; done
 //
 // The limit is an entry of a map, which every member reads from memory. The counts are in a table,
-// so they outlast the crash or the restart of a member. /-/ready says when a deploy may stop the next.
+// so they outlast the restart of a member, and among three or more members its crash. /-/ready says
+// when a deploy may stop the next member.
 package main
 
 import (

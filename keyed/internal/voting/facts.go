@@ -39,7 +39,7 @@ func (c *Coordinator) factOf(v Vote, id selkie.ID, listed Listed) plan.Fact {
 	if !listed.IsAnnounced { // Its name and its zone have not arrived yet.
 		return plan.Fact{Presence: plan.Quiet}
 	}
-	fact := plan.Fact{Presence: plan.Answering, ID: id, Name: listed.Name, Zone: listed.Zone, IsNew: v.Clock < trialTime}
+	fact := plan.Fact{Presence: plan.Answering, ID: id, Name: listed.Name, Zone: listed.Zone, IsNew: v.Clock < trialTime, IsNearlyFull: v.IsNearlyFull}
 	switch {
 	case listed.IsLeaving:
 		fact.Intent = plan.Leaving
