@@ -37,7 +37,7 @@ func TestFirstRolloutOfTheProductionGuideWaitsForEachMachine(t *testing.T) {
 		m.network.Run(t, "", "ip", "link", "set", "eth0", "up")
 		m.startGuideAgent("--config", "/etc/agent.toml")
 		if m == all[0] {
-			assert.Equal(t, "what init says", m.run("selkie", "init"), "started a new cluster")
+			assert.Equal(t, "what init says", m.run("selkie", "init"), "started a new cluster\n")
 		}
 		m.run("selkie", "wait", "--ready", "--timeout", "30s")
 		m.run("selkie", "map", "set", "installed", m.name, "yes")
