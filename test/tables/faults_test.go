@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/simnet"
 )
@@ -93,7 +94,10 @@ func (w *world) addBadRelease() {
 // replaceWithoutLeave starts a host, and lets another one vanish for good once that is ready.
 func (w *world) replaceWithoutLeave() {
 	old := w.anyHost()
-	_ = w.Add().Program().table.WaitReady(context.Background()) // It fails only if the node is closed.
+	newcomer := w.Add().Program().table
+	ctx, cancel := context.WithTimeout(context.Background(), 2*retirementTime)
+	defer cancel()
+	assert.Must(w.t, newcomer.WaitReady(ctx))
 	old.CutPower()
 }
 

@@ -61,7 +61,7 @@ func (w *world) disturb() {
 			victims = append(victims, h.name)
 		}
 	}
-	switch choice := w.random.IntN(12); choice {
+	switch choice := w.random.IntN(13); choice {
 	case 0, 1, 2, 3, 4:
 		w.do([]string{"crash", "vanish", "refuse", "partition", "leave"}[choice], victims...)
 	case 5:
@@ -77,6 +77,10 @@ func (w *world) disturb() {
 	case 9:
 		w.loss = 0.3 * w.random.Float64()
 		w.logf("a share of %.2f is lost", w.loss)
+	case 10:
+		w.do("partition", victims...)
+		w.run(30 * time.Second)
+		w.deployTheOtherSide()
 	default:
 		w.do("heal")
 	}
@@ -89,6 +93,14 @@ func (w *world) restartThoseThatCanReachEachOther() {
 		w.do("start", h.name)
 	}
 	w.do("heal")
+}
+
+// deployTheOtherSide replaces the hosts that no partition has cut off, one after another.
+func (w *world) deployTheOtherSide() {
+	for _, h := range slices.DeleteFunc(w.running(), func(h *host) bool { return h.side != 0 }) {
+		w.do("start", h.name)
+		w.run(5 * time.Second)
+	}
 }
 
 func (w *world) removeDeadHosts() {

@@ -34,6 +34,8 @@ type host struct {
 	coordinator *Coordinator
 	isPausing   bool // Its coordinator was outbid, and skips a step.
 	copies      copies
+	// hasAccepted has the version of each plan that the voter has ever accepted.
+	hasAccepted map[plan.Version]bool
 
 	isRunning bool
 	// refuses says that connections from and to the host are refused, because it has crashed or its
@@ -76,7 +78,8 @@ func (w *world) start(name string) *host {
 	assert.Must(w.t, id.UnmarshalText(fmt.Appendf(nil, "10.0.0.%d:7946#%d", name[0], process)))
 	newTerm := func() plan.Term { return plan.Term(w.random.Uint64N(1<<40) + 1) }
 	h := &host{
-		name: name, process: process, id: id, isRunning: true, heard: make(map[plan.Process]time.Time),
+		name: name, process: process, id: id, isRunning: true,
+		heard: make(map[plan.Process]time.Time), hasAccepted: make(map[plan.Version]bool),
 		voter: NewVoter(process, "", w.now), coordinator: NewCoordinator(Config{Self: process, NeedsMajority: true, NewTerm: newTerm}),
 	}
 	if former := w.on(name); former != nil {
@@ -193,6 +196,8 @@ func (w *world) poll(h *host, list *List) Result {
 			continue
 		}
 		vote := to.voter.Answer(request.PollFor(to.id), w.now)
+		to.hasAccepted[to.voter.Accepted().VersionOrZero()] = true
+		w.checkFollowedPlan(to)
 		to.follow()
 		vote.HasData = to.voter.Committed() != nil
 		vote.Filled = w.fill(to)
@@ -205,6 +210,20 @@ func (w *world) poll(h *host, list *List) Result {
 		w.noteCommitted(proposal)
 	}
 	return result
+}
+
+// checkFollowedPlan fails if a host follows a plan that one of its live hosts has not accepted, and
+// which that host may therefore contradict (rule T2).
+func (w *world) checkFollowedPlan(h *host) {
+	followed := h.voter.Committed()
+	if followed == nil {
+		return
+	}
+	for _, other := range followed.Hosts {
+		if other.IsLive() && !w.host(other.Process).hasAccepted[followed.Version] {
+			w.t.Fatalf("%s follows a plan that %s has not accepted, after:\n%s", h.name, w.host(other.Process).name, strings.Join(w.log, "\n"))
+		}
+	}
 }
 
 func (w *world) noteCommitted(p *plan.Plan) {
