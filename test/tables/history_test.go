@@ -31,6 +31,12 @@ func swap(e *keyed.Entry[value], next value) (value, error) {
 	return seen, nil
 }
 
+// swapSlowly is often still running when its part is handed over.
+func swapSlowly(e *keyed.Entry[value], next value) (value, error) {
+	time.Sleep(100 * time.Millisecond)
+	return swap(e, next)
+}
+
 // swapWithoutAsking takes a lost key for a missing one, unless the table stops it.
 func swapWithoutAsking(e *keyed.Entry[value], next value) (value, error) {
 	seen, _ := e.Get()
@@ -42,7 +48,7 @@ func swapWithoutAsking(e *keyed.Entry[value], next value) (value, error) {
 var (
 	careless = keyed.Op[value, value, value]{Name: "careless", Pure: true, Func: swapWithoutAsking}
 	pure     = keyed.Op[value, value, value]{Name: "pure", Pure: true, Func: swap}
-	impure   = keyed.Op[value, value, value]{Name: "impure", Func: swap}
+	impure   = keyed.Op[value, value, value]{Name: "impure", Func: swapSlowly}
 )
 
 const (
