@@ -174,3 +174,20 @@ func TestLoneHostIsReadyAndAClientWithoutHostsIsNot(t *testing.T) {
 		assert.WantError(t, "WaitReady after Close", client.Program().WaitReady(t.Context()), selkie.ErrClosed)
 	})
 }
+
+// Each process of a bad release gets a new address, so the dead ones would soon outvote the others.
+func TestHostsThatStartDoNotDelayTheRetirementOfDeadOnes(t *testing.T) {
+	for _, latency := range long.Pick([]time.Duration{20}, []time.Duration{1, 5, 20, 50}) {
+		run(t, 3, func(t *testing.T, c *cluster) {
+			c.SetLatency(latency*time.Millisecond/2, latency*time.Millisecond)
+			first := c.Members()[0]
+			fill(t, first, 30)
+			for range 6 {
+				newcomer := c.Add()
+				time.Sleep(15 * time.Second)
+				wantFilled(t, first, 30)
+				newcomer.Kill()
+			}
+		})
+	}
+}

@@ -67,8 +67,18 @@ func (p *poller) isOldest() bool {
 	return isListed && isRunning(self.Member)
 }
 
+// isStillJoining reports whether this host is the oldest only because it has not met the others yet.
+// It could not found the table. But its ballot would later outbid the true coordinator, which would
+// then count the silence of dead hosts anew.
+func (p *poller) isStillJoining() bool {
+	return p.accepted() == nil && len(p.marked.Load().ours) == 1 && p.node.KnowsCluster() != nil
+}
+
 // step sends one request of the coordinator, and gives it the answers.
 func (p *poller) step() voting.Result {
+	if p.isStillJoining() {
+		return voting.Idle
+	}
 	request := p.coordinator.Request(p.now(), p.accepted())
 	base, targets := p.coordinator.Base(), request.Targets
 	if request.Poll.Proposal == nil {
