@@ -217,19 +217,15 @@ func TestTakingTheMapsOnOneMemberAfterAnotherOverwritesNothing(t *testing.T) {
 }
 
 func TestASecondMemberStaysOutsideAfterItsPartnerHasTakenTheMaps(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		cluster := w.cluster(1, w.ownDisk)
-		experiment := w.pair(5)
-		experiment[1].setRate("1")
-		time.Sleep(time.Minute)
-		for _, m := range experiment {
-			assert.Must(t, m.SetSeeds([]string{addr(0).String()}))
-		}
-		time.Sleep(time.Minute)
-		experiment[1].leave()
-		wantTaken(t, experiment[0], cluster...)
-		wantSetAside(t, w.start(6, w.ownDisk, seeds(0)), append(cluster, experiment[0])...)
-	})
+	for _, itsSeeds := range [][]int{{0}, nil} {
+		inWorld(t, func(t *testing.T, w *world) {
+			cluster := w.cluster(1, w.ownDisk)
+			experiment := w.pairThatStaysOutside()
+			experiment[1].leave()
+			wantTaken(t, experiment[0], cluster...)
+			wantSetAside(t, w.start(6, w.ownDisk, seeds(itsSeeds...)), append(cluster, experiment[0])...)
+		})
+	}
 }
 
 func TestAMemberOfAClusterIsToldToTakeTheMapsOnTheOtherSide(t *testing.T) {
@@ -238,5 +234,27 @@ func TestAMemberOfAClusterIsToldToTakeTheMapsOnTheOtherSide(t *testing.T) {
 		w.experiment(5, w.ownDisk)
 		w.start(5, w.ownDisk)
 		wantInOrder(t, w.operatorJoin(cluster[1], 5).Error(), "'selkie join --take-maps 10.0.0.2:7946' there")
+	})
+}
+
+// pairThatStaysOutside returns two members of an experiment that have got a seed of another cluster.
+func (w *world) pairThatStaysOutside() []*member {
+	experiment := w.pair(5)
+	experiment[1].setRate("1")
+	time.Sleep(time.Minute)
+	for _, m := range experiment {
+		assert.Must(w.t, m.SetSeeds([]string{addr(0).String()}))
+	}
+	time.Sleep(time.Minute)
+	return experiment
+}
+
+func TestMembersThatStayedOutsideMeetAgainWithoutTheWrongSeed(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.cluster(1, w.ownDisk)
+		stopAll(w.pairThatStaysOutside())
+		first, second := w.start(5, w.ownDisk), w.start(6, w.ownDisk)
+		time.Sleep(time.Minute)
+		wantMembers(t, 2, first, second)
 	})
 }

@@ -77,6 +77,19 @@ func (j *Judge) Start(past storage.Past, seeds []string) (mayRestoreMembers bool
 	return !a.disownsMembers
 }
 
+// Partners returns the addresses that a node which starts must use as seeds. One that has stayed
+// outside restores no members, and without seeds it would never meet its own side again. As seeds,
+// its former members are compared first.
+func (j *Judge) Partners(past storage.Past) (addrs []string) {
+	if !past.StaysOutside || len(otherSeeds(j.seeds, j.selfAddr())) > 0 {
+		return nil
+	}
+	for _, member := range j.origin.Members {
+		addrs = append(addrs, member.String())
+	}
+	return addrs
+}
+
 // SetSeeds takes new seed settings, before the node asks them. The entries of a newcomer were
 // written for whichever cluster it joins first.
 func (j *Judge) SetSeeds(seeds []string, isNewcomer bool) {
